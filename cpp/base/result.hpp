@@ -74,13 +74,17 @@ enum class Reason : std::uint8_t {
   front_locked = 19,
   too_many_groups_to_purge = 20,
   mirrored = 21,  // the cluster is a mirror, whose keys only etcd writes
+  message_not_held = 22,
+  upload_lost = 23,  // a part of a large message has expired
 
   // A node gives these.
   data_limit = 64,
-  results_lost = 65,   // the transaction has run, but what it read is no longer kept
-  bad_sector = 66,     // the drive cannot read these bytes; never leaves a process
-  gap = 67,            // a mirror has not seen that state of etcd
-  node_too_old = 128,  // the node, or each one that could be asked, lacks this kind of request
+  results_lost = 65,    // the transaction has run, but what it read is no longer kept
+  bad_sector = 66,      // the drive cannot read these bytes; never leaves a process
+  gap = 67,             // a mirror has not seen that state of etcd
+  message_limit = 68,   // the topic has used up its share of `limits.message_bytes`
+  client_too_old = 69,  // the request is for topics in the form of cluster version 5
+  node_too_old = 128,   // the node, or each one that could be asked, lacks this kind of request
 
   // A client gives these. They never leave a process.
   cannot_connect = 129,

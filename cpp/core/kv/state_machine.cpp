@@ -7,6 +7,7 @@
 #include "core/kv/mirror/mirror_state.hpp"
 #include "core/kv/mirror/own_writes.hpp"
 #include "core/kv/state_keys.hpp"
+#include "core/kv/topics/large_messages.hpp"
 #include "core/kv/tree/proof.hpp"
 #include "core/kv/user.hpp"
 
@@ -71,6 +72,7 @@ std::optional<StateMachine> StateMachine::load(Tree tree) {
   if (!machine.sessions_.load(machine.space_.tree, counters)) return std::nullopt;
   if (!machine.space_.leases.load(machine.space_.tree)) return std::nullopt;
   machine.space_.topics.load(machine.space_.tree);
+  machine.space_.runs.load(machine.space_.tree);
   if (machine.find(kMirrorKey)) {
     const bool is_within_gap = Gaps::of(machine.space_.tree).has_open();
     machine.space_.mirroring = is_within_gap ? Mirroring::within_gap : Mirroring::whole;
@@ -154,17 +156,48 @@ CommandResult StateMachine::run([[maybe_unused]] const Command& command,
   }
 }
 
-Effect StateMachine::apply(const Command& command) {
+Effect StateMachine::apply(const Command& command, std::uint32_t position) {
   changes_.clear();
+  released_.clear();
   owner_.clear();
   repeated_ = false;
+  space_.position = position;
   space_.granted = kNoLease;
-  return {std::visit([&](const auto& each) { return run(command, each); }, command.operation),
-          changes_, owner_, repeated_, space_.granted};
+  Effect effect{std::visit([&](const auto& each) { return run(command, each); }, command.operation),
+                changes_, owner_, repeated_, space_.granted};
+  if (space_.runs.empty()) return effect;
+  for (const Change& change : changes_) {
+    if (change.after.get() == nullptr) follow_deletion(change);
+  }
+  effect.released = released_;
+  return effect;
+}
+
+void StateMachine::follow_deletion(const Change& change) {
+  std::string_view first;
+  std::string_view last;
+  if (change.is_of_range()) {
+    // The change keeps the bytes of these keys.
+    const Tree deleted(change.before);
+    first = deleted.walk({}).next()->key;
+    last = deleted.walk({}, true).next()->key;
+  } else {
+    first = last = change.before->entry().key;
+  }
+  if (Tree pages = space_.runs.remove_lists(space_.tree, first, last); pages.size() > 0)
+    released_.push_back(std::move(pages));
+  if (!change.expired) return;
+  std::vector<Change> none;
+  WriteTransaction writes(space_, none);
+  drop_expired_upload(writes, first);
 }
 
 void StateMachine::raise_version(Version version) {
   if (version <= space_.version) return;
+  const bool may_have_keys_of_topics =
+      space_.revision > Revision(0) && space_.mirroring == Mirroring::off;
+  if (space_.version < kRunsVersion && version >= kRunsVersion && may_have_keys_of_topics)
+    put_state(kConversionKey, "");
   space_.version = version;
   std::string value;
   append_le(value, version.value());
@@ -206,9 +239,9 @@ const std::string* StateMachine::owner_of(SessionId id) const {
 
 void StateMachine::hash_into(StateHasher& hasher) const {
   // The version and the mark of a mirror are in the tree.
-  const auto& [space, sessions, changes, owner, repeated] = *this;
-  const auto& [tree, revision, keys, receipts, leases, topics, version, mirroring, height,
-               timestamp, now, work, granted] = space;
+  const auto& [space, sessions, changes, released, owner, repeated] = *this;
+  const auto& [tree, revision, keys, receipts, leases, topics, runs, version, mirroring, height,
+               timestamp, now, work, position, granted] = space;
   hasher.add(tree.size(), sessions, revision, receipts, leases.last());
   for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
     hasher.add(entry->key, entry->value, entry->created, entry->revision, entry->version,

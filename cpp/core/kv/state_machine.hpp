@@ -37,6 +37,8 @@ struct Effect {
   std::string_view owner;     // of its session
   bool repeated = false;      // an earlier copy has run, so this one did not
   LeaseId lease;              // the first that it granted
+  std::span<Tree>
+      released;  // pages of deleted topics; the caller may move them, to free them later
 };
 
 // Invariants:
@@ -56,7 +58,8 @@ class StateMachine {
   // The height and timestamp of the block are for receipts.
   void advance_time(ClusterTime now, Height height = {}, Timestamp timestamp = {});
   // One that needs a higher version() is refused, as a program of this version would refuse it.
-  Effect apply(const Command& command);
+  // `position` counts all commands of the block, from 0.
+  Effect apply(const Command& command, std::uint32_t position = 0);
   // Prepares the cache before each command of a block. In a large tree it halves the searches.
   void prefetch(std::span<const Command> commands, std::size_t next) const;
 
@@ -83,10 +86,12 @@ class StateMachine {
   [[nodiscard]] const Tree& tree() const { return space_.tree; }
   [[nodiscard]] const Leases& leases() const { return space_.leases; }
   [[nodiscard]] TopicPage topics(const TopicQuery& query) const {
-    TopicPage page = list_topics(space_.tree, space_.topics, query);
+    TopicPage page = list_topics(space_.tree, space_.topics, space_.runs, query);
     page.version = version();
     return page;
   }
+  [[nodiscard]] const TopicIndex& topic_index() const { return space_.topics; }
+  [[nodiscard]] const RunIndex& runs() const { return space_.runs; }
   [[nodiscard]] bool may_have_topics() const { return !space_.topics.prefixes().empty(); }
   [[nodiscard]] const KeptValues& kept_values() const { return sessions_.values(); }
   // An estimate, of the tree and the indexes of leases. Kept values have a limit of their own.
@@ -116,11 +121,14 @@ class StateMachine {
   CommandResult run_in_session(const Command& command, const Kind& operation);
   void raise_version(Version version);
   void raise_ids(std::uint64_t base);
+  // Deletes the run lists, and the parts of unfinished large messages, whose keys are gone.
+  void follow_deletion(const Change& change);
 
   Keyspace space_;
   Sessions sessions_;
   // The effects of the last command.
   std::vector<Change> changes_;
+  std::vector<Tree> released_;
   std::string owner_;
   bool repeated_ = false;
 };

@@ -65,16 +65,16 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
   bool prunes = false;  // then memory must not answer for what the disk gives up
   kv::BlockRecorder recorder(applied.block, store_);
   applied.results.reserve(applied.commands.size());
-  for (const ErrorCode flaw : flaws) {
-    if (flaw != ErrorCode::ok) {
-      recorder.add(flaw);
+  for (std::uint32_t position = 0; position < flaws.size(); ++position) {
+    if (flaws[position] != ErrorCode::ok) {
+      recorder.add(flaws[position]);
       continue;
     }
     const kv::Command& command = applied.commands[applied.results.size()];
     store_.prefetch(applied.commands, applied.results.size());
     begins_checkpoint = begins_checkpoint || command.as<kv::BeginCheckpoint>() != nullptr;
     prunes = prunes || command.as<kv::Prune>() != nullptr;
-    applied.results.push_back(run(command, recorder));
+    applied.results.push_back(run(command, position, recorder, applied.released));
   }
   applied.record = recorder.finish();
   recent_changes_.trim(prunes ? 0 : recent_bytes_max_, clock_.now(), applied.released);
@@ -86,13 +86,15 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
   return applied;
 }
 
-kv::CommandResult AppliedState::run(const kv::Command& command, kv::BlockRecorder& recorder) {
+kv::CommandResult AppliedState::run(const kv::Command& command, std::uint32_t position,
+                                    kv::BlockRecorder& recorder, std::vector<kv::Tree>& released) {
   if (auto next = apply_change(membership_.epoch(), command)) {
     begin_epoch(std::move(*next));
   } else if (const auto* const checkpoint = command.as<kv::LogCheckpoint>()) {
     log_checkpoint(*checkpoint);
   } else if (command.as<kv::BeginCheckpoint>() == nullptr) {
-    kv::Effect effect = store_.apply(command);
+    kv::Effect effect = store_.apply(command, position);
+    for (kv::Tree& pages : effect.released) released.push_back(std::move(pages));
     last_client_block_ = height();
     recorder.add(command, effect);
     for (kv::Change& change : effect.changes) recent_changes_.add(std::move(change), clock_.now());

@@ -112,7 +112,8 @@ class AppliedState {
 
  private:
   Applied run(ledger::Block block, const std::vector<std::string_view>& encoded);
-  kv::CommandResult run(const kv::Command& command, kv::BlockRecorder& recorder);
+  kv::CommandResult run(const kv::Command& command, std::uint32_t position,
+                        kv::BlockRecorder& recorder, std::vector<kv::Tree>& released);
   void begin_epoch(paxos::Membership membership);
   void remember_head();
   void begin_checkpoint();

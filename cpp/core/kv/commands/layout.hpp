@@ -50,7 +50,7 @@ enum class CommandKind : std::uint8_t {
   increment = 20,
   prune = 21,
   publish = 22,
-  take = 23,
+  take_keys = 23,
   settle = 24,
   edit_topic = 25,
   tend_topic = 26,
@@ -65,6 +65,13 @@ enum class CommandKind : std::uint8_t {
   report_progress = 35,
   report_comparison = 36,
   promote_mirror = 37,
+  append = 38,
+  take = 39,
+  carry = 40,
+  drop_finished = 41,
+  convert_topic = 42,
+  restore_messages = 43,
+  limit_failures = 44,
 };
 
 // Does not own its bytes.

@@ -36,7 +36,7 @@
 namespace paxledger::kv {
 
 // The highest cluster version that this program knows (docs/guide/upgrade.md).
-inline constexpr Version kVersionMax{5};
+inline constexpr Version kVersionMax{6};
 inline constexpr std::size_t kFirstVersionValueBytesMax = std::size_t{1} << 20;
 inline constexpr std::size_t kOwnerBytesMax = 64;
 inline constexpr Revision kRaisedRevisionMax{std::uint64_t{1} << 56};

@@ -8,7 +8,12 @@
 #include "core/kv/commands/owners.hpp"
 #include "core/kv/commands/prune.hpp"
 #include "core/kv/mirror/commands.hpp"
+#include "core/kv/topics/carry.hpp"
 #include "core/kv/topics/commands.hpp"
+#include "core/kv/topics/failure_limit.hpp"
+#include "core/kv/topics_as_keys/conversion.hpp"
+#include "core/kv/topics_as_keys/publish.hpp"
+#include "core/kv/topics_as_keys/take_keys.hpp"
 
 namespace paxledger::kv {
 
@@ -322,7 +327,8 @@ using Operation =
     std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision, ChangeMembers,
                  BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction, GrantLease, RenewLeases,
                  RevokeLease, ExpireLeases, Compact, RaiseIds, LimitResults, Increment, Prune,
-                 Publish, Take, Settle, EditTopic, TendTopic, ConfigureFronts, AdoptKeys,
+                 Append, Take, Settle, EditTopic, TendTopic, Carry, DropFinished, RestoreMessages,
+                 LimitFailures, Publish, TakeKeys, ConvertTopic, ConfigureFronts, AdoptKeys,
                  AdoptLeases, RegisterFront, RecordOwner, MoveLeases, FollowEtcd, MirrorRevision,
                  ReportProgress, ReportComparison, PromoteMirror>;
 

@@ -29,6 +29,7 @@ struct PruneMark {
   }
 };
 
+// The mark never passes the pin, so a pruning takes no kept message.
 // Pruning also drops the values of all kept results, for they may be old values of keys.
 struct Prune {
   Height first;             // the first block to keep; at most that of this command counts
@@ -61,7 +62,8 @@ struct Prune {
   CommandResult run(WriteTransaction& transaction) const {
     const Height here = transaction.height();
     const PruneMark old = PruneMark::of(transaction.tree());
-    const Height kept = std::clamp(first, old.first, here);
+    const Height pin = std::max(transaction.runs().pin().value_or(here), old.first);
+    const Height kept = std::clamp(first, old.first, pin);
     // A time holds only for the block that it came with.
     std::uint64_t known = kept == old.first ? old.time.microseconds() : 0;
     if (kept == first && known == 0) known = microseconds();

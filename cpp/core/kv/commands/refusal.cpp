@@ -88,6 +88,16 @@ Error Refusal::error() const {
               "this cluster is a mirror of the etcd at " + printable(key, key.size()) +
                   ". Write there, or use --into-etcd for an undo",
               reason};
+    case Reason::message_not_held:
+      return {ErrorCode::compare_failed,
+              "message " + std::string(key) + " is no longer this member's", reason};
+    case Reason::upload_lost:
+      return {ErrorCode::not_found,
+              "a part of the large message has expired before its end arrived; publish it again",
+              reason};
+    case Reason::client_too_old:
+      return {ErrorCode::bad_request,
+              "this client is too old for the topics of this cluster; upgrade it", reason};
     default:
       return {ErrorCode::bad_request, "the command was refused", reason};
   }

@@ -4,16 +4,16 @@
 #include <array>
 
 #include "core/kv/topics/commands.hpp"
-#include "core/kv/topics/purge.hpp"
+#include "core/kv/topics/ranges.hpp"
 #include "core/kv/topics/topic_writer.hpp"
 
 namespace paxledger::kv {
 namespace {
 
 std::string action_name(EditTopic::Action action) {
-  constexpr std::array kNames = {"add_group",  "delete_group",       "rewind",
-                                 "retry_dead", "drop_dead",          "grant",
-                                 "retain",     "retain_until_acked", "purge"};
+  constexpr std::array kNames = {"add_group", "delete_group",  "rewind", "retry_dead",
+                                 "drop_dead", "grant",         "retain", "retain_until_acked",
+                                 "purge",     "retain_default"};
   return kNames.at(static_cast<std::size_t>(action) - 1);
 }
 
@@ -76,6 +76,7 @@ struct Editing {
          {group.open_prefix(), group.held_prefix(), group.delayed_prefix(), group.dead_prefix()}) {
       writes.remove(Keys::of(numbered_keys(prefix, Revision(edit.first))));
     }
+    if (writes.version() >= kRunsVersion) forget_ranges_from(writes, group, Revision(edit.first));
     begin_at_first();
   }
 
@@ -91,10 +92,10 @@ struct Editing {
     }
     for (const Revision message : messages) {
       writes.remove({with_number(group.dead_prefix(), message)});
-      if (!writes.find(with_number(group.topic.message_prefix(), message))) continue;
+      if (!topic.keeps(message)) continue;
       ++edited.count;
       if (edit.action == drop_dead) {
-        topic.drop_if_acknowledged(message);
+        topic.drop_if_acknowledged({message, message});
       } else {
         writes.put(with_number(group.open_prefix(), message), attempts_value(0, kGivenBack));
       }
@@ -108,9 +109,10 @@ struct Editing {
   }
 
   void purge_topic() {
-    const Purged purged =
-        purge_messages(writes, topic, Revision(edit.first), Revision(edit.second));
-    edited.count = purged.count;
+    if (edit.first == 0)
+      edited.count = writes.remove(Keys::of(KeyRange::of_prefix(group.topic.delayed_prefix())));
+    const TopicWriter::Purged purged = topic.purge({Revision(edit.first), Revision(edit.second)});
+    edited.count += purged.count;
     edited.next = purged.next;
   }
 
@@ -122,6 +124,11 @@ struct Editing {
       writes.put(group.topic.until_acked_key(), "true");
     }
     topic.sweep_from(Revision(1));
+  }
+
+  void remove_retention() {
+    writes.remove({group.topic.retention_key()});
+    writes.remove({group.topic.until_acked_key()});
   }
 };
 
@@ -142,7 +149,7 @@ EditTopic::Edit EditTopic::edit() const {
 
 Need EditTopic::need() const {
   if (edit().action == Action::purge) return {Version(4), "a purge"};
-  return TopicOperation::need();
+  return edit().action == Action::retain_default ? need_of_runs() : TopicOperation::need();
 }
 
 EditTopic::Edited EditTopic::Edited::of(std::string_view value) {
@@ -152,10 +159,10 @@ EditTopic::Edited EditTopic::Edited::of(std::string_view value) {
 
 std::string_view EditTopic::validate() const {
   const auto [action, first, second] = edit();
-  if (edit().encode() != body || action < Action::add_group || action > Action::purge)
+  if (edit().encode() != body || action < Action::add_group || action > Action::retain_default)
     return "expected an action and two numbers";
   if (action == Action::grant && !check_ttl(first)) return "expected a time to live";
-  if (action == Action::purge) return is_of_topic() ? "" : "expected a topic";
+  if (action >= Action::purge) return is_of_topic() ? "" : "expected a topic";
   if (action < Action::retain) return is_of_group() ? "" : "expected a group";
   return is_of_topic() && (second == 0 || check_ttl(second)) ? ""
                                                              : "expected a topic and its retention";
@@ -182,7 +189,8 @@ Cost EditTopic::cost(const Leases* /*leases*/) const {
 }
 
 CommandResult EditTopic::run(WriteTransaction& writes) const {
-  TopicWriter topic(writes, topic_of(prefix));
+  const auto writer = TopicWriter::of(writes, topic_of(prefix));
+  TopicWriter& topic = *writer;
   Editing editing{writes, topic, GroupKeys::of(prefix), edit()};
   if (const auto refusal = editing.check()) return CommandResult::of(*refusal);
   writes.begin_computed();
@@ -205,6 +213,9 @@ CommandResult EditTopic::run(WriteTransaction& writes) const {
       break;
     case Action::purge:
       editing.purge_topic();
+      break;
+    case Action::retain_default:
+      editing.remove_retention();
       break;
     default:
       editing.set_retention();

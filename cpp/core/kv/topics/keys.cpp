@@ -5,6 +5,7 @@
 
 #include "core/kv/commands/refusal.hpp"
 #include "core/kv/leases/leases.hpp"
+#include "core/kv/runs/published.hpp"
 #include "core/kv/user.hpp"
 
 namespace paxledger::kv {
@@ -48,6 +49,20 @@ std::string_view group_of(std::string_view key) {
   return end > kNameBytesMax ? "" : rest.substr(0, end);
 }
 
+bool is_run_list(std::string_view prefix) {
+  const std::string_view name = topic_of(prefix);
+  if (name.empty()) return false;
+  prefix.remove_prefix(name.size() + kTopicInfix.size());
+  return prefix.empty() || prefix == kPartsName;
+}
+
+bool is_reserved_for_messages(std::string_view key) {
+  const std::string_view name = topic_of(key);
+  if (name.empty()) return false;
+  return key.substr(name.size() + kTopicInfix.size()).starts_with("message/") ||
+         !list_of_published(key).empty();
+}
+
 std::string GroupKeys::retry_key(std::uint64_t due, Revision message) const {
   const std::string start = with_number(topic.retry_prefix(), Revision(due)) + "/";
   return with_number(start + std::string(group_of(prefix)) + "#", message);
@@ -77,7 +92,9 @@ Result<Retention> Retention::parse(std::string_view value) {
 Result<Retention> Retention::of(const Tree& tree, const TopicKeys& topic) {
   const auto entry = tree.find(topic.retention_key());
   auto retention = entry ? parse(entry->value) : Retention();
-  if (retention) retention->until_acked = tree.find(topic.until_acked_key()).has_value();
+  if (!retention) return retention;
+  retention->until_acked = tree.find(topic.until_acked_key()).has_value();
+  retention->is_default = !entry && !retention->until_acked;
   return retention;
 }
 

@@ -15,7 +15,10 @@
 namespace paxledger::kv {
 
 inline constexpr std::string_view kTopicInfix = "#topic/";
+inline constexpr std::string_view kPartsName = "part/";
 inline constexpr std::size_t kNameBytesMax = 1024;
+// From this cluster version on, messages are runs (core/kv/runs/run.hpp). Before, each was a key.
+inline constexpr Version kRunsVersion{6};
 
 // Tells whether this is a valid name for a lock, a topic or a group.
 [[nodiscard]] bool is_name(std::string_view name);
@@ -29,14 +32,25 @@ inline constexpr std::size_t kNameBytesMax = 1024;
 // The name of the topic or group in a key; "" if the key belongs to none.
 [[nodiscard]] std::string_view topic_of(std::string_view key);
 [[nodiscard]] std::string_view group_of(std::string_view key);
+// Tells whether this is TopicKeys::prefix or TopicKeys::parts_prefix() of some topic.
+[[nodiscard]] bool is_run_list(std::string_view prefix);
+// Tells whether only nodes may put this key: `published`, or `message/N` of the form with keys.
+[[nodiscard]] bool is_reserved_for_messages(std::string_view key);
 
 struct TopicKeys {
   explicit TopicKeys(std::string_view name) : prefix(std::string(name).append(kTopicInfix)) {}
 
+  // Only the form with keys has messages here (core/kv/topics_as_keys).
   [[nodiscard]] std::string message_prefix() const { return prefix + "message/"; }
-  [[nodiscard]] KeyRange messages() const { return numbered_keys(message_prefix()); }
-  [[nodiscard]] KeyRange messages_after(Revision message) const {
-    return numbered_keys(message_prefix(), message.next());
+  [[nodiscard]] std::string parts_prefix() const { return std::string(prefix).append(kPartsName); }
+  [[nodiscard]] std::string upload_prefix() const { return prefix + "upload/"; }
+  [[nodiscard]] std::string large_prefix() const { return prefix + "large/"; }
+  [[nodiscard]] std::string expiry_prefix() const { return prefix + "expiry/"; }
+  // While it exists, a topic without readers has finished all its messages (finished.hpp).
+  [[nodiscard]] std::string transient_key() const { return prefix + "transient"; }
+  // The places of named subscribers are outside of `prefix`.
+  [[nodiscard]] std::string subscribers_prefix() const {
+    return std::string(topic_of(prefix)) + "#subscriber/";
   }
   [[nodiscard]] std::string retention_key() const { return prefix + "retention"; }
   [[nodiscard]] std::string until_acked_key() const { return prefix + "until_acked"; }
@@ -48,7 +62,6 @@ struct TopicKeys {
   }
   [[nodiscard]] std::string retry_prefix() const { return prefix + "retry/"; }
   [[nodiscard]] std::string id_prefix() const { return prefix + "id/"; }
-  [[nodiscard]] std::string time_prefix() const { return prefix + "time/"; }
   [[nodiscard]] std::string groups_prefix() const { return prefix + "group/"; }
 
   std::string prefix;
@@ -64,6 +77,8 @@ struct GroupKeys {
   [[nodiscard]] std::string open_prefix() const { return prefix + "open/"; }
   [[nodiscard]] std::string held_prefix() const { return prefix + "held/"; }
   [[nodiscard]] std::string delayed_prefix() const { return prefix + "delayed/"; }
+  [[nodiscard]] std::string range_prefix() const { return prefix + "range/"; }
+  [[nodiscard]] std::string holder_prefix() const { return prefix + "holder/"; }
   [[nodiscard]] std::string dead_prefix() const { return prefix + "dead/"; }
   // Returns `retry/DUE/GROUP#N`, by which the topic's timer finds a delayed message of this group.
   [[nodiscard]] std::string retry_key(std::uint64_t due, Revision message) const;
@@ -81,8 +96,11 @@ struct GroupKeys {
 // Says which messages a topic keeps. A number of 0 means no limit.
 struct Retention {
   std::uint64_t keep = 0;         // newest messages to keep; up to a sixteenth more may stay
-  std::uint64_t keep_for_ms = 0;  // Each message gets this time to live.
+  std::uint64_t keep_for_ms = 0;  // Each new message stays for this long.
   bool until_acked = false;       // stored under a separate key
+  // No user has named a retention. The topic keeps all messages that are not finished, and the
+  // others as long as the history does (finished.hpp). In the form with keys, it keeps all.
+  bool is_default = false;
 
   // Returns a text such as {"keep":1000,"keep_for_ms":0}.
   [[nodiscard]] std::string encode() const;

@@ -2,6 +2,11 @@
 
 #include <algorithm>
 
+#include "core/kv/runs/published.hpp"
+#include "core/kv/runs/run_list.hpp"
+#include "core/kv/topics/failure_limit.hpp"
+#include "core/kv/topics/ranges.hpp"
+
 namespace paxledger::kv {
 namespace {
 
@@ -73,21 +78,24 @@ std::vector<Revision> ready_messages(const Tree& tree, const GroupKeys& group,
   std::vector<Revision> ready;
   for (const Entry& open : returned_messages(tree, group, count_max))
     ready.push_back(number_in(open.key));
+  for (const NumberRange range : GivenRanges::of(tree, group).returned) {
+    if (ready.size() < count_max) ready.push_back(range.first);
+  }
   const Revision last = GroupKeys::parse_cursor(cursor.value_or(Entry()).value);
+  const std::vector<Run> runs = RunList(tree, group.topic.prefix)
+                                    .runs_in({last.next(), kNumberMax}, count_max - ready.size());
+  if (!runs.empty() && !has_too_many_failures(tree, group)) {
+    for (const Run& run : runs) {
+      for (std::uint32_t i = 0; i < run.count; ++i) ready.push_back(run.first.plus(i));
+    }
+  }
+  // Members of 0.6.0 wait for these during a rolling upgrade.
   for (NumberedWalk message(tree, group.topic.message_prefix(), last.next());
        message && ready.size() < count_max; message.advance()) {
     ready.push_back(message.number);
   }
   std::ranges::sort(ready);
   return ready;
-}
-
-std::string time_key(const TopicKeys& topic, Revision message) {
-  return with_number(topic.time_prefix(), Revision(~message.value()));
-}
-
-std::optional<Entry> time_mark_of(const Tree& tree, const TopicKeys& topic, Revision message) {
-  return first_with(tree, topic.time_prefix(), time_key(topic, message));
 }
 
 TopicClock TopicClock::of(const Tree& tree, const TopicKeys& topic, ClusterTime time) {
@@ -109,7 +117,9 @@ std::uint64_t restored_ttl_ms(std::string_view key, const Lease& lease, ClusterT
 
 std::optional<std::uint64_t> first_due(const Tree& tree, const TopicKeys& topic) {
   std::optional<std::uint64_t> due;
-  for (const std::string& prefix : {topic.delayed_prefix(), topic.retry_prefix()}) {
+  for (const std::string& prefix :
+       {topic.delayed_prefix(), topic.retry_prefix(), topic.expiry_prefix()}) {
+    if (prefix.ends_with("expiry/") && !tree.find(published_key_of(topic.prefix))) continue;
     if (const auto first = first_with(tree, prefix, {}))
       due = std::min(due.value_or(UINT64_MAX), clock_time_in(first->key.substr(prefix.size())));
   }

@@ -10,7 +10,8 @@
 namespace paxledger::kv {
 
 // The limits below are part of the replicated behaviour: changing one needs a cluster version.
-inline constexpr std::size_t kMessagesAtOnceMax = 1000;
+inline constexpr std::size_t kMessagesAtOnceMax = 1000;  // that get keys of their own
+inline constexpr std::size_t kBatchMessagesMax = 4000;   // of an append, a take or a settle
 inline constexpr std::size_t kMessageBytesAtOnceMax = std::size_t{1} << 20;  // one may be larger
 inline constexpr std::size_t kHeldMessagesMax = 50'000;                      // of a group
 inline constexpr std::size_t kAckingGroupsMax = 100;  // of a topic with Retention::until_acked
@@ -34,12 +35,6 @@ struct GroupPlace {
 [[nodiscard]] std::vector<Revision> ready_messages(const Tree& tree, const GroupKeys& group,
                                                    std::size_t count_max);
 
-// A key `time/…` has the wall-clock time of a message, and of those up to a second after it. The
-// newest sorts first.
-[[nodiscard]] std::string time_key(const TopicKeys& topic, Revision message);
-[[nodiscard]] std::optional<Entry> time_mark_of(const Tree& tree, const TopicKeys& topic,
-                                                Revision message);
-
 // Delays count in microseconds on a clock of their topic, because cluster time starts again after a
 // restore. The value of the timer is what that clock shows when the timer's lease is due.
 struct TopicClock {
@@ -52,9 +47,9 @@ struct TopicClock {
 // gets what it had left, so that its topic's clock continues. Other keys get their whole time.
 [[nodiscard]] std::uint64_t restored_ttl_ms(std::string_view key, const Lease& lease,
                                             ClusterTime time);
-// Returns the time on that clock at which the first delayed message or retry is due.
+// Returns the time on that clock at which the first delayed message, retry or expiry is due.
 [[nodiscard]] std::optional<std::uint64_t> first_due(const Tree& tree, const TopicKeys& topic);
-// Returns the due entries below `delayed/` or `retry/`, as many as one command takes.
+// Returns the due entries below `delayed/`, `retry/` or `expiry/`, as many as one command takes.
 [[nodiscard]] std::vector<Entry> due_entries(const Tree& tree, const std::string& prefix,
                                              std::uint64_t now);
 

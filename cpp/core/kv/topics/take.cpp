@@ -1,7 +1,7 @@
 // kv::Take: hands messages to a member of a group.
 //
 // Selection chooses them without changing anything: first those that came back, then new ones above
-// the cursor. run() then writes the cursor, and `open/N` and `held/N` for each.
+// the cursor. run() then writes the cursor, and the keys of each single message and each range.
 //
 // A message that came back because its member crashed is a *suspect*: it may have caused the crash.
 // A suspect is handed out alone: it is the only message of its take, although its worker may have
@@ -10,39 +10,23 @@
 #include <algorithm>
 
 #include "core/kv/topics/commands.hpp"
-#include "core/kv/topics/topic_writer.hpp"
+#include "core/kv/topics/failure_limit.hpp"
+#include "core/kv/topics/ranges.hpp"
+#include "core/kv/topics/run_writer.hpp"
+#include "core/kv/topics/taking.hpp"
 
 namespace paxledger::kv {
 namespace {
 
-// The text is part of the replicated state, so never reword it.
-constexpr std::string_view kCrashError = "\"its member stopped without acknowledging it\"";
-
-// Tells whether all held messages may belong to this same member before a restart. It must then
-// wait for them, to keep their order. That is ruled out if their holder has renewed since this
-// member joined, and pointless if later messages have overtaken them already.
-bool may_be_previous_holder(const Tree& tree, const GroupKeys& group, const Take::Request& request,
-                            Revision cursor_moved) {
-  if (request.joined == ClusterTime(0)) return false;
-  NumberedWalk held(tree, group.held_prefix());
-  const LeaseId holder = held ? held.entry.lease : kNoLease;
-  const auto lease = Leases::find(tree, holder);
-  if (!lease || lease->deadline > request.joined.plus(lease->ttl_ms * 1000)) return false;
-  for (std::size_t count = 0; held; held.advance()) {
-    if (held.entry.lease != holder || held.entry.created < cursor_moved) return false;
-    if (++count > kMessagesAtOnceMax) return false;
-  }
-  return true;
-}
-
 // Chooses the messages that a member gets. It changes nothing.
 class Selection {
  public:
-  Selection(const Tree& tree, const GroupKeys& group, const Take::Request& request, Revision last)
-      : cursor(last), tree_(tree), group_(group), request_(request) {
+  Selection(const Tree& tree, const GroupKeys& group, const Take::Request& request, Revision last,
+            std::uint64_t held_in_ranges)
+      : cursor(last), list_(tree, group.topic.prefix), request_(request) {
     const std::uint64_t held = count_numbered(tree, group.held_prefix());
-    room_ =
-        std::min<std::uint64_t>(request.count, kHeldMessagesMax - std::min(held, kHeldMessagesMax));
+    room_ = std::min<std::uint64_t>(
+        request.count, kHeldMessagesMax - std::min(held + held_in_ranges, kHeldMessagesMax));
     taken.is_held_back = room_ == 0;
     const std::vector<Entry> returned = returned_messages(tree, group, kMessagesAtOnceMax);
     work = returned.empty() ? 0 : held + returned.size();
@@ -54,16 +38,16 @@ class Selection {
       }
     }
     // Further messages may have come back, and new ones must not overtake them.
-    if (returned.size() == kMessagesAtOnceMax && !taken.is_held_back) return;
-    for (NumberedWalk next(tree, group.topic.message_prefix(), last.next());
-         next && add({next.number, 1, next.entry.value}); next.advance()) {
-      cursor = next.number;
+    if (returned.size() == kMessagesAtOnceMax && !taken.is_held_back) {
+      taken.has_more = true;
+    } else if (last < kNumberMax && !has_too_many_failures(tree, group)) {
+      add_new(list_.runs_in({last.next(), kNumberMax}, room_ + 1));
     }
   }
 
   Take::Taken taken;
   Revision cursor;
-  // Messages that became dead letters or were deleted by the retention, with their attempts.
+  // Messages that became dead letters or were dropped by the retention, with their attempts.
   std::vector<std::pair<Revision, std::uint64_t>> given_up;
   std::uint64_t work = 0;
 
@@ -72,55 +56,109 @@ class Selection {
   void consider(const Entry& open) {
     const Revision number = number_in(open.key);
     if (number > cursor) return;  // somebody has moved the cursor back, so it counts as new
-    const auto message = tree_.find(with_number(group_.topic.message_prefix(), number));
+    const std::optional<Run> message = list_.first_in({number, number});
     const std::uint64_t attempts = attempts_in(open);
     const bool is_used_up = request_.attempts_max != 0 && attempts >= request_.attempts_max;
     if (!message || (is_used_up && detail_in(open) == kGivenAlone)) {
       given_up.emplace_back(number, attempts);
     } else if (detail_in(open) == kGivenBack) {
-      add({number, attempts + 1, message->value});
+      if (make_room(*message) > 0) taken.given.push_back({{number, number}, attempts + 1});
     } else if (request_.has_suspect) {
       taken.is_held_back = true;
     } else {
-      taken.is_suspect = taken.messages.empty() && add({number, attempts + 1, message->value});
+      taken.is_suspect = taken.given.empty();
+      if (taken.is_suspect) taken.given.push_back({{number, number}, attempts + 1});
       taken.has_more = true;
       room_ = 0;
     }
   }
 
-  // Returns false if there is no room for the message.
-  bool add(const Take::Taken::Message& message) {
-    bytes_ += message.value.size();
-    if (bytes_ > kMessageBytesAtOnceMax && !taken.messages.empty()) room_ = 0;
-    if (room_ == 0) {
-      taken.has_more = true;
-      return false;
+  void add_new(const std::vector<Run>& runs) {
+    NumberRange stretch{Revision(1), Revision(0)};  // of consecutive numbers
+    for (const Run& run : runs) {
+      if (stretch.last.next() != run.first) {
+        give(stretch);
+        stretch = {run.first, number_before(run.first)};
+        if (taken.given.size() + kRangeMessagesMin > kMessagesAtOnceMax) room_ = 0;
+      }
+      stretch.last = stretch.last.plus(make_room(run));
+      if (stretch.last != run.last()) break;
     }
-    --room_;
-    taken.messages.push_back(message);
-    return true;
+    give(stretch);
+    work += runs.size();
   }
 
-  const Tree& tree_;
-  const GroupKeys& group_;
+  void give(NumberRange numbers) {
+    if (numbers.empty()) return;
+    cursor = numbers.last;
+    if (numbers.size() >= kRangeMessagesMin) return taken.given.push_back({numbers, 1, true});
+    for (Revision number = numbers.first; number <= numbers.last; number = number.next())
+      taken.given.push_back({{number, number}, 1});
+  }
+
+  // Returns how many messages of the run fit. The first message of a take always does.
+  std::uint64_t make_room(const Run& run) {
+    const std::uint64_t each =
+        run.is_large ? kMessageBytesAtOnceMax : std::max<std::uint64_t>(run.bytes / run.count, 1);
+    const std::uint64_t fitting =
+        std::max<std::uint64_t>(bytes_left_ / each, bytes_left_ == kMessageBytesAtOnceMax ? 1 : 0);
+    const std::uint64_t count = std::min({std::uint64_t{run.count}, room_, fitting});
+    bytes_left_ -= std::min(bytes_left_, count * each);
+    room_ = count < run.count ? 0 : room_ - count;
+    taken.has_more = taken.has_more || count < run.count;
+    return count;
+  }
+
+  const RunList list_;
   const Take::Request& request_;
   std::uint64_t room_ = 0;
-  std::size_t bytes_ = 0;
+  std::uint64_t bytes_left_ = kMessageBytesAtOnceMax;
 };
 
 void hand_out(WriteTransaction& writes, const GroupKeys& group, const Take::Request& request,
               const Take::Taken& taken) {
-  invariant(taken.messages.size() <= request.count, "a member gets no more than it asked for");
-  invariant(!taken.is_suspect || taken.messages.size() == 1, "a suspect is handed out alone");
-  const bool is_alone = taken.is_suspect || (taken.messages.size() == 1 && !request.has_others);
+  std::uint64_t count = 0;
+  for (const Take::Given& each : taken.given) count += each.numbers.size();
+  invariant(count <= request.count, "a member gets no more than it asked for");
+  invariant(!taken.is_suspect || count == 1, "a suspect is handed out alone");
+  const bool is_alone = taken.is_suspect || (count == 1 && !request.has_others);
   const std::string open = group.open_prefix();
   const std::string held = group.held_prefix();
-  for (const auto& each : taken.messages) {
-    writes.put(with_number(open, each.number),
-               attempts_value(each.attempt, is_alone ? kGivenAlone : kGivenWithOthers));
+  for (const auto& [numbers, attempt, is_range] : taken.given) {
+    if (is_range) continue;
+    writes.put(with_number(open, numbers.first),
+               attempts_value(attempt, is_alone ? kGivenAlone : kGivenWithOthers));
   }
-  for (const auto& each : taken.messages)
-    writes.put(with_number(held, each.number), request.member, request.lease);
+  for (const auto& [numbers, attempt, is_range] : taken.given) {
+    if (is_range) {
+      put_range(writes, group, numbers, request.member, request.lease);
+    } else {
+      writes.put(with_number(held, numbers.first), request.member, request.lease);
+    }
+  }
+}
+
+// Gives the messages of ranges without a holder keys of their own, as they have after a crash. The
+// next take hands them out, because no key may change twice in one command.
+void reopen(WriteTransaction& writes, const GroupKeys& group,
+            const std::vector<NumberRange>& returned) {
+  const std::string open = group.open_prefix();
+  const std::string value = attempts_value(1, kGivenWithOthers);
+  std::uint64_t count = 0;
+  for (const NumberRange range : returned) {
+    if (count >= kBatchMessagesMax) break;
+    count += range.size();
+    writes.remove({with_number(group.range_prefix(), range.last)});
+    for (const Run& run : RunList(writes.tree(), group.topic.prefix).runs_in(range, range.size())) {
+      for (std::uint32_t i = 0; i < run.count; ++i)
+        writes.put(with_number(open, run.first.plus(i)), value);
+    }
+  }
+  writes.block_work().keys += count;
+}
+
+CommandResult result_of(const WriteTransaction& writes, const Take::Taken& taken) {
+  return {ErrorCode::ok, writes.revision(), SharedBytes(taken.encode())};
 }
 
 }  // namespace
@@ -135,7 +173,7 @@ std::string Take::Request::encode() const {
   return bytes.append(member);
 }
 
-Take::Request Take::request() const {
+Take::Request Take::Request::of(std::string_view body) {
   ByteReader in(body);
   return {in.id<LeaseId>(),
           in.number<std::uint32_t>(),
@@ -147,31 +185,39 @@ Take::Request Take::request() const {
 }
 
 std::string Take::Taken::encode() const {
+  std::string list;
+  Revision last;
+  for (const auto& [numbers, attempt, is_range] : given) {
+    append_varint(list, numbers.first.value() - std::exchange(last, numbers.last).value());
+    append_varint(list, numbers.size());
+    append_varint(list, attempt);
+    list += static_cast<char>(is_range);
+  }
   std::string bytes{static_cast<char>(is_held_back), static_cast<char>(is_suspect),
                     static_cast<char>(has_more)};
-  for (const auto& [number, attempt, value] : messages) {
-    append_le(bytes, number.value());
-    append_le(bytes, attempt);
-    append_sized(bytes, value);
-  }
-  return bytes;
+  append_varint_sized(bytes, list);
+  return bytes.append(page);
 }
 
 Take::Taken Take::Taken::of(std::string_view value) {
   ByteReader in(value);
   Taken taken{in.number<std::uint8_t>() != 0, in.number<std::uint8_t>() != 0,
               in.number<std::uint8_t>() != 0};
-  while (!in.empty())
-    taken.messages.push_back({in.id<Revision>(), in.number<std::uint64_t>(), in.sized()});
+  Revision last;
+  for (ByteReader list(in.varint_sized()); !list.empty();) {
+    const Revision first = last.plus(list.varint());
+    last = first.plus(std::clamp<std::uint64_t>(list.varint(), 1, kBatchMessagesMax) - 1);
+    taken.given.push_back({{first, last}, list.varint(), list.number<std::uint8_t>() != 0});
+  }
+  taken.page = in.rest();
   return taken;
 }
 
 std::string_view Take::validate() const {
   const Request wanted = request();
   const bool is_valid = is_of_group() && wanted.encode() == body && wanted.count >= 1 &&
-                        wanted.count <= kMessagesAtOnceMax &&
-                        wanted.member.size() <= kLabelBytesMax;
-  return is_valid ? "" : "expected a group, a lease, and a count of 1 to 1000";
+                        wanted.count <= kBatchMessagesMax && wanted.member.size() <= kLabelBytesMax;
+  return is_valid ? "" : "expected a group, a lease, and a count of 1 to 4000";
 }
 
 std::string Take::text(const TextContext& context) const {
@@ -188,40 +234,44 @@ Fields Take::fields() const {
 
 Cost Take::cost(const Leases* /*leases*/) const {
   const Request wanted = request();
-  // Each message gets two keys, and one of those is in the index of leases too.
+  const std::uint64_t count = std::min<std::uint64_t>(wanted.count, kMessagesAtOnceMax);
+  // At worst, each message gets two keys, and one of those is in the index of leases too.
   const std::uint64_t each =
       3 * (Tree::memory_of({prefix, {}}) + kNumberDigits) + wanted.member.size();
-  return {wanted.count * each, 4 * std::uint64_t{wanted.count}};
+  return {count * each, 4 * count};
 }
 
 CommandResult Take::run(WriteTransaction& writes) const {
   const Request wanted = request();
   const GroupKeys group = GroupKeys::of(prefix);
-  TopicWriter topic(writes, topic_of(prefix));
+  RunWriter topic(writes, topic_of(prefix));
+  const std::size_t keys_max = std::min<std::size_t>(wanted.count, kMessagesAtOnceMax);
+  if (auto refused = refuse_take(writes, topic, group, wanted.lease, keys_max)) return *refused;
   const std::string cursor_key = group.cursor_key();
   const auto cursor = writes.find(cursor_key);
   const Revision last = GroupKeys::parse_cursor(cursor.value_or(Entry()).value);
-  auto refusal = topic.check(0);
-  if (!refusal) refusal = writes.check_attach(wanted.lease, wanted.count);
-  if (!cursor && writes.find(group.deleted_key()))
-    refusal = {Reason::no_group, {}, group_of(prefix)};
-  if (cursor && GroupKeys::cursor_value(last) != cursor->value)
-    refusal = {Reason::invalid_cursor, {}, cursor_key};
-  if (refusal) return CommandResult::of(*refusal);
-  if (cursor && may_be_previous_holder(writes.tree(), group, wanted, cursor->revision))
-    return {ErrorCode::ok, writes.revision(), SharedBytes(Taken{.is_held_back = true}.encode())};
+  if (cursor && wanted.joined != ClusterTime(0) &&
+      may_be_previous_holder(writes.tree(), {group.held_prefix(), group.holder_prefix()}, wanted,
+                             cursor->revision)) {
+    return result_of(writes, {.is_held_back = true});
+  }
 
-  const Selection selection(writes.tree(), group, wanted, last);
-  const SharedBytes result(selection.taken.encode());
-  writes.block_work() += {selection.work + selection.taken.messages.size(), result.size()};
   writes.begin_computed();
+  const GivenRanges ranges = GivenRanges::of(writes.tree(), group);
+  writes.block_work().keys += ranges.work;
+  if (!ranges.returned.empty()) {
+    reopen(writes, group, ranges.returned);
+    return result_of(writes, {.has_more = true});
+  }
+  const Selection selection(writes.tree(), group, wanted, last, ranges.held);
+  writes.block_work().keys += selection.work + selection.taken.given.size();
   for (const auto& [message, attempts] : selection.given_up) {
     writes.remove({with_number(group.open_prefix(), message)});
     topic.dead_letter(group, message, attempts, kCrashError);
   }
   if (selection.cursor != last) writes.put(cursor_key, GroupKeys::cursor_value(selection.cursor));
   hand_out(writes, group, wanted, selection.taken);
-  return {ErrorCode::ok, writes.revision(), result};
+  return result_of(writes, selection.taken);
 }
 
 }  // namespace paxledger::kv

@@ -1,5 +1,5 @@
 // kv::TendTopic: publishes the delayed messages that are due, returns failed messages whose delay
-// has ended, and continues to apply a retention.
+// has ended, drops messages that have reached their age, and continues to apply a retention.
 //
 // A topic with such work has a key `timer` with a lease. When that lease is due, the leader
 // proposes this command in place of its expiry, and the command sets the timer for the next work.
@@ -28,7 +28,7 @@ void publish_delayed(WriteTransaction& writes, TopicWriter& topic, Carried messa
   writes.use_numbers(count);
   for (std::size_t i = 0; i < count; ++i) {
     writes.remove({keys[i]});
-    topic.add_message(writes.began_at().plus(i + 1), messages[i]);
+    topic.add_message(writes.began_at().plus(i + 1), messages[i], static_cast<std::uint32_t>(i));
   }
 }
 
@@ -88,7 +88,8 @@ Fields TendTopic::fields() const {
 }
 
 CommandResult TendTopic::run(WriteTransaction& writes) const {
-  TopicWriter topic(writes, topic_of(prefix));
+  const auto writer = TopicWriter::of(writes, topic_of(prefix));
+  TopicWriter& topic = *writer;
   writes.begin_computed();
   publish_delayed(writes, topic, messages());
   reopen_retries(writes, topic);

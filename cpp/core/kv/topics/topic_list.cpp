@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "core/kv/topics/failure_limit.hpp"
+#include "core/kv/topics/ranges.hpp"
 #include "core/kv/topics/reading.hpp"
+#include "core/kv/topics_as_keys/status.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -11,24 +14,44 @@ bool has_keys_with(const Tree& tree, std::string_view prefix) {
   return tree.seek(prefix).next().value_or(Entry()).key.starts_with(prefix);
 }
 
-GroupStatus group_status(const Tree& tree, const GroupKeys& group, Revision cursor) {
-  const std::string messages = group.topic.message_prefix();
+GroupStatus group_status(const Tree& tree, const RunIndex& index, const GroupKeys& group,
+                         Revision cursor) {
+  if (as_keys::has_messages(tree, group.topic)) return as_keys::group_status(tree, group, cursor);
+  const GivenRanges ranges = GivenRanges::of(tree, group);
   GroupStatus status{.name = std::string(group_of(group.prefix)),
-                     .held = count_numbered(tree, group.held_prefix())};
-  const Revision first = NumberedWalk(tree, messages).number;
-  if (first == Revision(0)) return status;
+                     .held = count_numbered(tree, group.held_prefix()) + ranges.held};
+  const RunList list(tree, group.topic.prefix);
+  const std::optional<Run> oldest_kept = list.first_in(kAllNumbers);
+  if (!oldest_kept) return status;
+  const Revision first = oldest_kept->first;
   const std::uint64_t open = count_numbered(tree, group.open_prefix(), first);
-  status.backlog = count_numbered(tree, messages, cursor.next());
+  status.backlog = index.count_after(tree, group.topic.prefix, cursor);
   status.returned = open - std::min(open, count_numbered(tree, group.held_prefix(), first));
+  for (const NumberRange range : ranges.returned) status.returned += list.count_in(range);
   status.delayed = count_numbered(tree, group.delayed_prefix(), first);
   status.dead = count_numbered(tree, group.dead_prefix(), first);
-  Revision oldest = NumberedWalk(tree, messages, cursor.next()).number;
+  status.is_blocked = status.backlog > 0 && has_too_many_failures(tree, group);
+
+  Revision oldest = std::min(cursor, kNumberMax).next();
   for (const std::string& prefix : {group.open_prefix(), group.delayed_prefix()}) {
-    const NumberedWalk given(tree, prefix, first);
-    if (given && (oldest == Revision(0) || given.number < oldest)) oldest = given.number;
+    if (const NumberedWalk given(tree, prefix, first); given)
+      oldest = std::min(oldest, given.number);
   }
-  status.oldest_ms = decimal_in(time_mark_of(tree, group.topic, oldest).value_or(Entry()).value);
+  if (const NumberedWalk range(tree, group.range_prefix(), first); range)
+    oldest = std::min(oldest, numbers_of_range(range.entry).first);
+  status.oldest_ms = list.first_in({oldest, kNumberMax}).value_or(Run()).time_ms;
   return status;
+}
+
+TopicStatus topic_status(const Tree& tree, const RunIndex& index, const TopicKeys& keys) {
+  const auto retention = Retention::of(tree, keys);
+  const RunSummary summary = RunList(tree, keys.prefix).summary();
+  return {.name = std::string(topic_of(keys.prefix)),
+          .messages = summary.count + count_numbered(tree, keys.message_prefix()),
+          .delayed = tree.totals(KeyRange::of_prefix(keys.delayed_prefix())).keys,
+          .retention = retention ? *retention : Retention(),
+          .bytes = summary.bytes + index.totals_of(keys.parts_prefix()).bytes,
+          .lost = summary.lost};
 }
 
 }  // namespace
@@ -61,7 +84,8 @@ void TopicIndex::load(const Tree& tree) {
   }
 }
 
-TopicPage list_topics(const Tree& tree, const TopicIndex& index, const TopicQuery& query) {
+TopicPage list_topics(const Tree& tree, const TopicIndex& index, const RunIndex& runs,
+                      const TopicQuery& query) {
   TopicPage page;
   const std::string_view begun = topic_of(query.from);
   const std::string first =
@@ -75,51 +99,60 @@ TopicPage list_topics(const Tree& tree, const TopicIndex& index, const TopicQuer
     }
     if (!has_keys_with(tree, *prefix)) continue;
     const TopicKeys keys(topic_of(*prefix));
-    const auto retention = Retention::of(tree, keys);
-    TopicStatus& topic = page.topics.emplace_back(
-        TopicStatus{std::string(topic_of(*prefix)), count_numbered(tree, keys.message_prefix()),
-                    tree.totals(KeyRange::of_prefix(keys.delayed_prefix())).keys,
-                    retention ? *retention : Retention()});
+    TopicStatus& topic = page.topics.emplace_back(topic_status(tree, runs, keys));
     for (const auto& [group, cursor] :
          groups_of(tree, keys, 2 * kTopicRowsMax - rows, query.from)) {
       if (++rows > kTopicRowsMax && cursor) {
         page.next = group.prefix;
         return page;
       }
-      if (cursor) topic.groups.push_back(group_status(tree, group, *cursor));
+      if (cursor) topic.groups.push_back(group_status(tree, runs, group, *cursor));
     }
   }
   return page;
 }
 
-std::string encode_topic_page(const TopicPage& page) {
+std::string encode_topic_page(const TopicPage& page, bool is_detailed) {
   std::string bytes;
-  const auto append = [&](std::string_view name, std::initializer_list<std::uint64_t> numbers) {
-    append_varint_sized(bytes, name);
+  const auto append = [&](std::initializer_list<std::uint64_t> numbers) {
     for (const std::uint64_t number : numbers) append_varint(bytes, number);
   };
-  append(page.next, {page.version.value()});
-  for (const auto& [name, messages, delayed, retention, groups] : page.topics) {
-    append(name, {messages, delayed, retention.keep, retention.keep_for_ms,
-                  retention.until_acked ? 1U : 0U, groups.size()});
-    for (const GroupStatus& each : groups)
-      append(each.name,
-             {each.backlog, each.returned, each.held, each.delayed, each.dead, each.oldest_ms});
+  append_varint_sized(bytes, page.next);
+  append({page.version.value()});
+  for (const TopicStatus& topic : page.topics) {
+    const Retention& retention = topic.retention;
+    append_varint_sized(bytes, topic.name);
+    append({topic.messages, topic.delayed, retention.keep, retention.keep_for_ms,
+            retention.until_acked ? 1U : 0U});
+    if (is_detailed) append({retention.is_default ? 1U : 0U, topic.bytes, topic.lost});
+    append({topic.groups.size()});
+    for (const GroupStatus& each : topic.groups) {
+      append_varint_sized(bytes, each.name);
+      append({each.backlog, each.returned, each.held, each.delayed, each.dead, each.oldest_ms});
+      if (is_detailed) append({each.is_blocked ? 1U : 0U});
+    }
   }
   return bytes;
 }
 
-Result<TopicPage> decode_topic_page(std::string_view bytes) {
+Result<TopicPage> decode_topic_page(std::string_view bytes, bool is_detailed) {
   ByteReader in(bytes);
   const auto name = [&in] { return std::string(in.varint_sized()); };
+  const auto detail = [&] { return is_detailed ? in.varint() : 0; };
   TopicPage page{.next = name()};
   page.version = Version(static_cast<Version::rep>(in.varint()));
   while (!in.empty()) {
-    page.topics.push_back(
-        {name(), in.varint(), in.varint(), {in.varint(), in.varint(), in.varint() != 0}});
+    TopicStatus& topic = page.topics.emplace_back(
+        TopicStatus{name(),
+                    in.varint(),
+                    in.varint(),
+                    {in.varint(), in.varint(), in.varint() != 0, detail() != 0},
+                    {},
+                    detail(),
+                    detail()});
     for (std::uint64_t left = in.varint(); left > 0 && !in.failed(); --left) {
-      page.topics.back().groups.push_back(
-          {name(), in.varint(), in.varint(), in.varint(), in.varint(), in.varint(), in.varint()});
+      topic.groups.push_back({name(), in.varint(), in.varint(), in.varint(), in.varint(),
+                              in.varint(), in.varint(), detail() != 0});
     }
   }
   if (in.failed()) return Error{ErrorCode::bad_request, "the node gave a malformed list of topics"};

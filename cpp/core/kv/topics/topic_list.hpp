@@ -4,6 +4,7 @@
 #include <set>
 #include <vector>
 
+#include "core/kv/runs/run_index.hpp"
 #include "core/kv/topics/keys.hpp"
 
 namespace paxledger::kv {
@@ -35,6 +36,8 @@ struct GroupStatus {
   std::uint64_t dead = 0;
   // The Unix time of the oldest message that is neither done nor dead, or 0 if unknown.
   std::uint64_t oldest_ms = 0;
+  bool is_blocked =
+      false;  // It gets no new messages, because too many have failed (failure_limit.hpp).
 
   [[nodiscard]] std::uint64_t waiting() const { return backlog + returned; }
   [[nodiscard]] std::uint64_t open() const { return returned + held + delayed; }
@@ -50,11 +53,16 @@ struct TopicStatus {
   std::uint64_t delayed = 0;  // published, and not due yet
   Retention retention;
   std::vector<GroupStatus> groups;
+  std::uint64_t bytes = 0;  // of the kept messages
+  std::uint64_t lost = 0;   // as in RunSummary
 };
 
 struct TopicQuery {
   std::string prefix;  // The keys of the topics begin with this.
   std::string from;    // the cursor `next` that the previous page returned
+  // The page also has `bytes`, `lost`, `is_default` and `is_blocked`. Programs of 0.6.0 neither ask
+  // nor answer this.
+  bool is_detailed = true;
 };
 
 struct TopicPage {
@@ -65,10 +73,10 @@ struct TopicPage {
 
 inline constexpr std::size_t kTopicRowsMax = 200;  // topics and groups of a page
 
-[[nodiscard]] TopicPage list_topics(const Tree& tree, const TopicIndex& index,
+[[nodiscard]] TopicPage list_topics(const Tree& tree, const TopicIndex& index, const RunIndex& runs,
                                     const TopicQuery& query);
-[[nodiscard]] std::string encode_topic_page(const TopicPage& page);
+[[nodiscard]] std::string encode_topic_page(const TopicPage& page, bool is_detailed);
 // Errors: bad_request.
-[[nodiscard]] Result<TopicPage> decode_topic_page(std::string_view bytes);
+[[nodiscard]] Result<TopicPage> decode_topic_page(std::string_view bytes, bool is_detailed);
 
 }  // namespace paxledger::kv

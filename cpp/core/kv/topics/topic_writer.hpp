@@ -2,17 +2,23 @@
 //
 // A command adds, acknowledges or delays messages through a TopicWriter, and then calls finish(),
 // which does what follows from that:
-//  1. It deletes the oldest messages above the retention's count.
-//  2. It notes the wall-clock time of new messages in a *time mark*, at most one a second.
-//  3. After a change of groups or of the retention, it *sweeps*: it deletes the messages that all
+//  1. It drops the oldest messages above the retention's count.
+//  2. After a change of groups or of the retention, it *sweeps*: it drops the messages that all
 //     groups have acknowledged. One command does a bounded part, and the key `sweep` has the rest.
-//  4. It sets the timer for the next delay that ends, or for the rest of the sweep.
+//  3. It sets the timer for the next delay that ends, or for the rest of the sweep.
+//
+// RunWriter (run_writer.hpp) keeps the messages as runs. The blocks of cluster versions below 6
+// need another form (core/kv/topics_as_keys/writer.hpp), and this class has what the two share.
 #pragma once
 
-#include "core/kv/topics/reading.hpp"
+#include <memory>
+
+#include "core/kv/topics/commands.hpp"
 #include "core/kv/transactions/write_transaction.hpp"
 
 namespace paxledger::kv {
+
+inline constexpr std::size_t kPurgedGroupsMax = 1000;
 
 // A TopicWriter lives for one command.
 //
@@ -21,7 +27,11 @@ namespace paxledger::kv {
 //  2. After finish(), the timer is due no later than 100 ms after anything that waits for it.
 class TopicWriter {
  public:
-  TopicWriter(WriteTransaction& writes, std::string_view name);
+  // Returns the writer for the version of the cluster.
+  static std::unique_ptr<TopicWriter> of(WriteTransaction& writes, std::string_view name);
+  TopicWriter(const TopicWriter&) = delete;
+  TopicWriter& operator=(const TopicWriter&) = delete;
+  virtual ~TopicWriter() = default;
 
   // Refuses a command that grants this many leases, if there are too many or the block has read too
   // much. Call it before the first change.
@@ -33,52 +43,66 @@ class TopicWriter {
   [[nodiscard]] bool has_valid_retention();
   // Returns the time on the topic's clock after this delay. It also makes finish() set the timer.
   [[nodiscard]] std::uint64_t due_in(std::uint64_t delay_ms);
-
   // Puts a key with a time to live, or without one if `ttl_ms` is 0.
   void put_for(std::string_view key, std::string_view value, std::uint64_t ttl_ms);
-  void add_message(Revision number, std::string_view value);
+
+  // Adds the message under this number, now or after its delay, and returns the number. A duplicate
+  // returns the number of its original. `index` is as in Location.
+  Revision publish(const Publication& message, Revision number, std::uint32_t index);
+  virtual void add_message(Revision number, std::string_view value, std::uint32_t index) = 0;
+  [[nodiscard]] virtual bool keeps(Revision message) const = 0;
   // Makes the message a dead letter. `error` is a JSON string. Precondition: its `open/N` is gone.
   void dead_letter(const GroupKeys& group, Revision message, std::uint64_t attempts,
                    std::string_view error);
-  // Deletes a message that this command has not written.
-  void drop(Revision message);
-  // Deletes the message if the retention is `until_acked` and no group needs it. Call it after all
+  // Drops the messages that no group needs, if the retention is `until_acked`. Call it after all
   // changes of groups.
-  void drop_if_acknowledged(Revision message);
-  // Deletes the time marks that only dropped messages used. Otherwise one old dead letter would
-  // keep all later marks.
-  void drop_time_marks();
+  virtual void drop_if_acknowledged(NumberRange range) = 0;
   // Lets finish() apply the retention to all messages from this one on.
   void sweep_from(Revision message) { sweeps_from_ = message; }
 
-  // With `is_timer_due`, the timer is removed or set again, unless further work is due already.
-  void finish(bool is_timer_due = false);
+  struct Purged {
+    std::uint64_t count = 0;
+    Revision next;  // the first message that the purge has not examined, or 0
+  };
+  // Drops a bounded part of the range, except messages that a member holds and dead letters.
+  // Precondition: the topic has at most kPurgedGroupsMax groups.
+  virtual Purged purge(NumberRange range) = 0;
 
- private:
+  // With `is_timer_due`, the timer is removed or set again, unless further work is due already.
+  virtual void finish(bool is_timer_due) = 0;
+  void finish() { finish(false); }
+  // Replaces finish() for a command that may put nothing.
+  virtual void finish_drops() {}
+
+ protected:
+  TopicWriter(WriteTransaction& writes, std::string_view name) : writes_(writes), keys_(name) {}
+
+  // Returns the lowest number that the topic keeps, or 0.
+  [[nodiscard]] virtual Revision first_message() const = 0;
+  // Returns the groups that must acknowledge a message, or none if acknowledgements drop nothing.
   [[nodiscard]] const std::vector<GroupPlace>& acking_groups();
-  [[nodiscard]] Revision first_message() const;
-  void mark_time(Revision message);
-  // Returns the first message that the mark of this one covers.
-  Revision drop_mark_if_unused(Revision message);
-  // Each returns what is left for a later command.
-  [[nodiscard]] bool trim_to_count(bool exactly);
-  [[nodiscard]] std::optional<Revision> sweep();
-  void set_timer(bool is_due);
+  // Returns the number of the message that has this id, or else gives the id to `number`.
+  [[nodiscard]] Revision claim_id(std::string_view id, std::uint64_t id_ms, Revision number);
+  // Deletes the keys of a message that has come back, or waits for its retry.
+  void forget_in_group(const GroupKeys& group, Revision message);
+  // The last step of finish(). `rest` is where the next command must continue the sweep.
+  void finish_sweep(std::optional<Revision> rest, bool is_timer_due);
 
   WriteTransaction& writes_;
   TopicKeys keys_;
-  const std::string message_prefix_ = keys_.message_prefix();
+  std::optional<Revision> sweeps_from_;
+
+ private:
+  void set_timer(bool is_due);
+
   std::optional<Result<Retention>> retention_;
   std::optional<TopicClock> clock_;
   std::optional<std::vector<GroupPlace>> groups_;
-  std::optional<Revision> first_added_;
-  std::optional<Revision> sweeps_from_;
-  std::vector<Revision> dropped_;
   bool has_dead_letters_ = false;
 };
 
-// A transaction acknowledges a message by deleting its `open/N`. This deletes the messages that are
-// no longer needed then. It puts nothing.
+// A transaction of a client of 0.6.0 acknowledges a message by deleting its `open/N`. This drops
+// the messages that are no longer needed then. It puts no key.
 void follow_acknowledgements(WriteTransaction& writes);
 
 }  // namespace paxledger::kv

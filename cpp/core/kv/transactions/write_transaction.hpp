@@ -13,6 +13,7 @@
 #include "core/kv/commands/refusal.hpp"
 #include "core/kv/entry.hpp"
 #include "core/kv/leases/leases.hpp"
+#include "core/kv/runs/run_index.hpp"
 #include "core/kv/topics/topic_list.hpp"
 #include "core/kv/tree/tree.hpp"
 
@@ -81,6 +82,7 @@ struct Keyspace {
   std::uint64_t receipts = 0;  // ever written
   Leases leases;
   TopicIndex topics;
+  RunIndex runs;
   Version version = kFirstVersion;  // of the cluster
   Mirroring mirroring = Mirroring::off;
   // The current block.
@@ -88,7 +90,9 @@ struct Keyspace {
   Timestamp timestamp;
   ClusterTime now;
   ReadWork work;
-  LeaseId granted;  // the first lease of the current command
+  // The current command.
+  std::uint32_t position = 0;  // in its block
+  LeaseId granted;             // its first lease
 
   // The value and its revision, or not_found.
   [[nodiscard]] CommandResult read(std::string_view key) const;
@@ -123,6 +127,11 @@ class WriteTransaction {
   [[nodiscard]] Revision revision() const { return space_->revision; }
   [[nodiscard]] Version version() const { return space_->version; }
   [[nodiscard]] Height height() const { return space_->height; }  // of the block
+  // Returns the place of this command's message with that index.
+  [[nodiscard]] Location location(std::uint32_t index) const {
+    return {space_->height, space_->position, index};
+  }
+  [[nodiscard]] RunIndex& runs() { return space_->runs; }
   [[nodiscard]] Timestamp timestamp() const { return space_->timestamp; }
   [[nodiscard]] ClusterTime now() const { return space_->now; }
   [[nodiscard]] Revision began_at() const { return began_at_; }

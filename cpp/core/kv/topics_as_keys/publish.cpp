@@ -1,14 +1,11 @@
-// kv::Publish: adds messages to topics, perhaps together with a transaction.
-//
-// A command with k messages raises the revision by k, so each gets a revision as its number. The
-// command cannot be rolled back. So run() checks all that could refuse the messages before it runs
-// the transaction, and adds them last.
+#include "core/kv/topics_as_keys/publish.hpp"
+
 #include <algorithm>
 #include <map>
-#include <set>
 
 #include "base/try.hpp"
 #include "core/kv/commands/operations.hpp"
+#include "core/kv/topics/publishing.hpp"
 #include "core/kv/topics/topic_writer.hpp"
 #include "core/kv/transactions/evaluation.hpp"
 #include "core/kv/transactions/transaction_results.hpp"
@@ -18,7 +15,13 @@ namespace {
 
 template <class Visit>
 void for_each_publication(std::string_view list, const Visit& visit) {
-  for (ByteReader in(list); !in.empty();) visit(Publication::read(in));
+  for (ByteReader in(list); !in.empty();) visit(read_publication(in));
+}
+
+std::vector<Publication> publications_in(std::string_view list) {
+  std::vector<Publication> all;
+  for_each_publication(list, [&](const Publication& each) { all.push_back(each); });
+  return all;
 }
 
 std::vector<std::string_view> published_values(std::string_view list) {
@@ -30,65 +33,22 @@ std::vector<std::string_view> published_values(std::string_view list) {
 bool is_valid(const Publication& each) {
   const std::string_view name = topic_of(each.topic);
   return !name.empty() && name.size() + kTopicInfix.size() == each.topic.size() &&
-         each.delay_ms <= kLeaseMillisecondsMax && each.id.size() <= kLabelBytesMax &&
-         (each.id.empty() ? each.id_ms == 0 : check_ttl(each.id_ms).ok());
-}
-
-// Tells whether a step could change a key that the publications change too, or take one of their
-// numbers.
-bool interferes(std::string_view transaction, std::string_view list) {
-  std::set<std::string_view> topics;
-  for_each_publication(list, [&](const Publication& each) { topics.insert(each.topic); });
-  bool found = false;
-  Transaction{transaction}.accesses([&](const KeyAccess& step) {
-    if (step.kind == KeyAccess::Kind::read || (!step.to && !group_of(step.key).empty())) return;
-    const auto above = topics.upper_bound(step.key);
-    found = found || (step.to && step.kind == KeyAccess::Kind::put) ||
-            (above != topics.begin() && step.key.starts_with(*std::prev(above))) ||
-            (above != topics.end() && step.keys().range().contains(*above));
-  });
-  return found;
-}
-
-// Adds the message, and returns its number. A duplicate returns the number of its original.
-Revision add_publication(WriteTransaction& writes, TopicWriter& topic, const Publication& message,
-                         Revision number) {
-  if (!message.id.empty()) {
-    const std::string key = topic.keys().id_prefix().append(message.id);
-    if (const auto first = writes.find(key)) return Revision(decimal_in(first->value));
-    topic.put_for(key, std::to_string(number.value()), message.id_ms);
-  }
-  if (message.delay_ms == 0) {
-    topic.add_message(number, message.value);
-  } else {
-    writes.put(topic.keys().delayed_key(topic.due_in(message.delay_ms), number), message.value);
-  }
-  return number;
+         has_valid_options(each.delay_ms, each.id, each.id_ms);
 }
 
 }  // namespace
 
-void Publication::append_to(std::string& list) const {
-  append_sized(list, topic);
-  append_sized(list, value);
-  append_le(list, delay_ms);
-  append_sized(list, id);
-  append_le(list, id_ms);
+void append_publication(std::string& list, const Publication& message) {
+  append_sized(list, message.topic);
+  append_sized(list, message.value);
+  append_le(list, message.delay_ms);
+  append_sized(list, message.id);
+  append_le(list, message.id_ms);
 }
 
-Publication Publication::read(ByteReader& in) {
+Publication read_publication(ByteReader& in) {
   return {in.sized(), in.sized(), in.number<std::uint64_t>(), in.sized(),
           in.number<std::uint64_t>()};
-}
-
-Publish::Published Publish::Published::of(std::string_view value, Revision revision,
-                                          std::size_t count) {
-  ByteReader in(value);
-  Published published{in.sized(), std::vector<Revision>(count)};
-  // Without a list, the messages have the last `count` revisions up to that of the command.
-  for (Revision& number : published.numbers)
-    number = in.empty() ? Revision(revision.value() - --count) : in.id<Revision>();
-  return published;
 }
 
 Need Publish::need() const {
@@ -106,7 +66,7 @@ Result<void> Publish::check() const {
   ByteReader in(list());
   std::size_t count = 0;
   for (; !in.empty(); ++count) {
-    if (!is_valid(Publication::read(in))) in.fail();
+    if (!is_valid(read_publication(in))) in.fail();
   }
   if (in.failed() || count == 0)
     return Error{ErrorCode::bad_request,
@@ -114,38 +74,17 @@ Result<void> Publish::check() const {
   if (count > kMessagesAtOnceMax)
     return Error{ErrorCode::too_large, "the transaction publishes more than 1000 messages"};
   if (transaction().empty()) return {};
-  RETURN_IF_ERROR(check_transaction(transaction()));
-  if (!interferes(transaction(), list())) return {};
-  return Error{
-      ErrorCode::bad_request,
-      "a transaction that publishes cannot write other keys of that topic, nor numbered ones"};
+  std::set<std::string_view> topics;
+  for_each_publication(list(), [&](const Publication& each) { topics.insert(each.topic); });
+  return check_publishing_transaction(transaction(), topics);
 }
 
 std::string Publish::text(const TextContext& context) const {
-  std::string text = transaction().empty() ? "" : Transaction{transaction()}.text(context) + "; ";
-  std::size_t count = 0;
-  for_each_publication(list(), [&](const Publication& each) {
-    if (++count > context.items_max) return;
-    text += (count == 1 ? "publish " : ", ") + context.show(topic_of(each.topic)) + " \"" +
-            context.show(each.value) + "\"";
-    if (each.delay_ms != 0) text += " in " + std::to_string(each.delay_ms) + " ms";
-    if (!each.id.empty()) text += " with id " + context.show(each.id);
-  });
-  if (count <= context.items_max) return text;
-  return text + ", … " + std::to_string(count - context.items_max) + " more";
+  return text_of_publishing(transaction(), publications_in(list()), context);
 }
 
 Fields Publish::fields() const {
-  std::vector<Fields> messages;
-  for_each_publication(list(), [&](const Publication& each) {
-    Fields& message =
-        messages.emplace_back(Fields{{"topic", topic_of(each.topic)}, {"value", each.value}});
-    if (each.delay_ms != 0) message.emplace_back("delay_ms", each.delay_ms);
-    if (!each.id.empty()) message.insert(message.end(), {{"id", each.id}, {"id_ms", each.id_ms}});
-  });
-  Fields fields = transaction().empty() ? Fields() : Transaction{transaction()}.fields();
-  fields.emplace_back("messages", std::move(messages));
-  return fields;
+  return fields_of_publishing(transaction(), publications_in(list()));
 }
 
 void Publish::accesses(const AccessVisitor& visit) const {
@@ -179,12 +118,13 @@ void Publish::writes(const Outcome& outcome, const AccessVisitor& visit) const {
 }
 
 CommandResult Publish::run(WriteTransaction& writes) const {
-  std::map<std::string_view, TopicWriter> topics;
+  std::map<std::string_view, std::unique_ptr<TopicWriter>> topics;
   std::size_t count = 0;
   std::size_t leases = 0;
   for_each_publication(list(), [&](const Publication& each) {
-    const Retention retention =
-        topics.try_emplace(each.topic, writes, topic_of(each.topic)).first->second.retention();
+    auto& topic = topics[each.topic];
+    if (!topic) topic = TopicWriter::of(writes, topic_of(each.topic));
+    const Retention retention = topic->retention();
     leases += (each.id.empty() ? 0U : 1U) + (retention.keep_for_ms == 0 ? 0U : 1U) +
               (each.delay_ms == 0 && retention.keep == 0 ? 0U : 1U);
     ++count;
@@ -193,7 +133,7 @@ CommandResult Publish::run(WriteTransaction& writes) const {
       [&](const KeyAccess& step) { leases += step.has_ttl ? 1 : 0; });
   if (const auto refusal = writes.check_new_leases(leases)) return CommandResult::of(*refusal);
   for (auto& [prefix, topic] : topics) {
-    if (!topic.has_valid_retention()) return CommandResult::of({Reason::invalid_retention});
+    if (!topic->has_valid_retention()) return CommandResult::of({Reason::invalid_retention});
   }
 
   writes.use_numbers(count);
@@ -206,12 +146,13 @@ CommandResult Publish::run(WriteTransaction& writes) const {
   if (conditions_held) {
     Revision next = writes.began_at();
     for_each_publication(list(), [&](const Publication& each) {
+      const auto index = static_cast<std::uint32_t>(next.value() - writes.began_at().value());
       next = next.next();
-      const Revision number = add_publication(writes, topics.at(each.topic), each, next);
+      const Revision number = topics.at(each.topic)->publish(each, next, index);
       append_le(numbers, number.value());
       has_duplicates = has_duplicates || number != next;
     });
-    for (auto& [prefix, topic] : topics) topic.finish();
+    for (auto& [prefix, topic] : topics) topic->finish();
   }
   // Sessions keep a result without a value at little cost, and never lose it.
   if (result.value.empty() && !has_duplicates) return {ErrorCode::ok, writes.revision(), {}};
