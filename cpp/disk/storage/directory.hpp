@@ -48,7 +48,7 @@
 namespace paxledger::storage {
 
 // The highest cluster version whose directories this program opens.
-inline constexpr Version kDirectoryVersionMax{5};
+inline constexpr Version kDirectoryVersionMax{6};
 
 [[nodiscard]] constexpr unsigned directory_format_of(Version version) {
   return version.value() + 2;

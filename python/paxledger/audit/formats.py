@@ -15,7 +15,7 @@ from .blocks import FORMAT_VERSION, Block, Command
 from .compressed_files import as_plain
 from .reader import Damage, OtherFormat
 
-DIRECTORY_VERSIONS = (3, 4, 5, 6, 7)  # they have the same chain
+DIRECTORY_VERSIONS = (3, 4, 5, 6, 7, 8)  # they have the same chain
 
 
 @dataclass(frozen=True)
