@@ -73,6 +73,13 @@ Pending<Result<wire::ChangesReply>> AsyncCalls::turn(const std::string& group, R
       });
 }
 
+Pending<Outcome> AsyncCalls::messages(const kv::MessageQuery& query, Duration wait,
+                                      const CallOptions& call) const {
+  return make_pending<Outcome>([&, wait](Client& client, Client::Callback done) {
+    client.messages(query, wait, call, std::move(done));
+  });
+}
+
 Pending<Result<kv::TopicPage>> AsyncCalls::topics(const kv::TopicQuery& query,
                                                   const CallOptions& call) const {
   return make_pending<Result<kv::TopicPage>>([&](Client& client, Done<kv::TopicPage> done) {

@@ -28,6 +28,8 @@ class AsyncCalls {
                                               const CallOptions& call) const;
   Pending<Result<wire::ChangesReply>> turn(const std::string& group, Revision seen, Duration wait,
                                            const CallOptions& call) const;
+  Pending<Outcome> messages(const kv::MessageQuery& query, Duration wait,
+                            const CallOptions& call) const;
   Pending<Result<kv::TopicPage>> topics(const kv::TopicQuery& query, const CallOptions& call) const;
   Pending<Result<kv::LeasePage>> leases(const kv::LeaseQuery& query, const CallOptions& call) const;
 

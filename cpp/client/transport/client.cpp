@@ -10,6 +10,7 @@
 #include "client/transport/socket_driver.hpp"
 #include "core/kv/commands/command.hpp"
 #include "network/wire/client/client_codec.hpp"
+#include "network/wire/unpack.hpp"
 
 namespace paxledger::client {
 namespace {
@@ -170,8 +171,8 @@ void Client::submit(Body body, const CallOptions& call, std::function<void(Ended
     return done({failure(ErrorCode::bad_request,
                          "the client has no endpoint number " + std::to_string(*call.endpoint))});
   }
-  // Watches do not count: each has one request at a time, however many there are.
-  const std::size_t weight = std::holds_alternative<wire::WatchRequest>(body) ? 0 : 1;
+  // Watches and feeds do not count: each has one request at a time, however many there are.
+  const std::size_t weight = wait_of(body) ? 0 : 1;
   if (outstanding_.fetch_add(weight) >= options_.outstanding_max && weight > 0) {
     outstanding_.fetch_sub(1);
     return done({failure(ErrorCode::overloaded,
@@ -317,10 +318,24 @@ void Client::leases(const kv::LeaseQuery& query, const CallOptions& call,
 void Client::topics(const kv::TopicQuery& query, const CallOptions& call,
                     Done<kv::TopicPage> done) {
   submit(wire::TopicsRequest{.query = query}, call,
-         to_outcome([done = std::move(done)](const Outcome& outcome) {
+         to_outcome([this, query, budget = Budget(*this, call),
+                     done = std::move(done)](const Outcome& outcome) {
+           if (outcome.reason == Reason::node_too_old && query.is_detailed)
+             return topics({query.prefix, query.from, false}, budget.left(), done);
            if (!outcome.ok()) return done(outcome.error());
-           done(kv::decode_topic_page(outcome.value.view()));
+           done(kv::decode_topic_page(outcome.value.view(), query.is_detailed));
          }));
+}
+
+void Client::messages(kv::MessageQuery query, Duration wait, const CallOptions& call,
+                      Callback done) {
+  if (const auto checked = query.check(); !checked) return done(Outcome::of(checked.error()));
+  query.kept_through = std::min(query.kept_through, Revision(wire::kPositionMax));
+  const auto wait_ms = std::chrono::ceil<milliseconds>(std::max(wait, Duration::zero()));
+  submit(wire::MessagesRequest{.query = std::move(query),
+                               .wait_ms = static_cast<std::uint32_t>(wait_ms.count())},
+         {wait_ms + call.deadline.value_or(options_.deadline), call.endpoint, call.tie, call.stop},
+         to_outcome(std::move(done)));
 }
 
 void Client::prefer(std::size_t endpoint) {

@@ -50,10 +50,10 @@ struct Ended;
 struct Write;
 
 // The message of a request (request.hpp). Its id and budget are filled in when it is sent.
-using Body =
-    std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest, wire::AdminRequest,
-                 wire::ProveRequest, wire::ViewRequest, wire::HistoryRequest, wire::WatchRequest,
-                 wire::LeasesRequest, wire::DiffRequest, wire::TopicsRequest>;
+using Body = std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest,
+                          wire::AdminRequest, wire::ProveRequest, wire::ViewRequest,
+                          wire::HistoryRequest, wire::WatchRequest, wire::LeasesRequest,
+                          wire::DiffRequest, wire::TopicsRequest, wire::MessagesRequest>;
 
 inline constexpr std::size_t kEndpointsMax = 64;
 inline constexpr Duration kWatchFailoverMin = std::chrono::seconds(3);
@@ -220,7 +220,10 @@ class Client {
   // message waits for it, in a state not before `seen`.
   void turn(const std::string& group, Revision seen, Duration wait, const CallOptions& call,
             Done<wire::ChangesReply> done);
-  // Reads one page of topics.
+  // Reads one page of messages, and waits as changes() does; client/bus/message_reads.hpp decodes
+  // it. The value of the outcome is a kv::MessagePage, and its revision is the node's newest.
+  void messages(kv::MessageQuery query, Duration wait, const CallOptions& call, Callback done);
+  // Reads one page of topics. Nodes of 0.6.0 give it without the details.
   void topics(const kv::TopicQuery& query, const CallOptions& call, Done<kv::TopicPage> done);
   // Reads one page of leases.
   void leases(const kv::LeaseQuery& query, const CallOptions& call, Done<kv::LeasePage> done);

@@ -189,8 +189,7 @@ void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::t
   auto* const value = std::get_if<wire::ValueReply>(&reply);
   if (value != nullptr && take_own_reply(endpoint, *value, now)) return;
   link.backlog.last_reply = now;
-  const auto* const changes = std::get_if<wire::ChangesReply>(&reply);
-  if (changes != nullptr && link.polls.take_changes(*changes, now)) link.unpark_all(requests_, now);
+  if (link.polls.take_page(reply, now)) link.unpark_all(requests_, now);
   link.unpark(requests_, id);
 
   Request* const request = requests_.find(id);

@@ -68,6 +68,15 @@ struct Write {
   bool has_moved = false;                       // to a session of another cluster
 };
 
+// Returns how long the node may wait for changes or messages; nothing for any other request.
+[[nodiscard]] inline std::optional<std::chrono::milliseconds> wait_of(const Body& body) {
+  if (const auto* const watch = std::get_if<wire::WatchRequest>(&body))
+    return std::chrono::milliseconds(watch->wait_ms);
+  if (const auto* const read = std::get_if<wire::MessagesRequest>(&body))
+    return std::chrono::milliseconds(read->wait_ms);
+  return std::nullopt;
+}
+
 // Where a request stands.
 enum class Phase : std::uint8_t {
   needs_session,  // a write that waits until a session is open and has room
@@ -137,11 +146,8 @@ struct Request {
   std::bitset<kEndpointsMax> redialled;
   bool is_cluster_replaced = false;  // `inability` says so.
 
-  // Whether it waits at its node for a change.
-  [[nodiscard]] bool is_poll() const {
-    const auto* const watch = std::get_if<wire::WatchRequest>(&body);
-    return watch != nullptr && watch->wait_ms > 0;
-  }
+  // Whether it waits at its node for a change or a message.
+  [[nodiscard]] bool is_poll() const { return wait_of(body) > Duration::zero(); }
   [[nodiscard]] bool is_write() const { return std::holds_alternative<Write>(body); }
   [[nodiscard]] bool is_admin() const { return std::holds_alternative<wire::AdminRequest>(body); }
   [[nodiscard]] std::size_t command_bytes() const {

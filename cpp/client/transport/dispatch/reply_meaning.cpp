@@ -34,6 +34,7 @@ bool reads_the_past(const Request& request) {
   return std::holds_alternative<wire::ViewRequest>(body) ||
          std::holds_alternative<wire::HistoryRequest>(body) ||
          std::holds_alternative<wire::WatchRequest>(body) ||
+         std::holds_alternative<wire::MessagesRequest>(body) ||
          std::holds_alternative<wire::LeasesRequest>(body) ||
          std::holds_alternative<wire::DiffRequest>(body);
 }

@@ -28,6 +28,19 @@ Clock::time_point rounded(Clock::time_point time) {
   return time - time.time_since_epoch() % milliseconds(20);
 }
 
+kv::KeyRange polled_range(const Body& poll) {
+  if (const auto* const watch = std::get_if<wire::WatchRequest>(&poll)) return watch->query.range;
+  return kv::KeyRange::of_prefix(std::get<wire::MessagesRequest>(poll).query.key_prefix());
+}
+
+// Precondition: the reply answers a poll.
+bool is_empty_page(const wire::ClientReply& reply) {
+  if (const auto* const changes = std::get_if<wire::ChangesReply>(&reply))
+    return changes->page.changes.empty();
+  const auto* const value = std::get_if<wire::ValueReply>(&reply);
+  return value != nullptr && value->code == ErrorCode::ok && !kv::has_messages(value->value.view());
+}
+
 }  // namespace
 
 void WatchPolls::park(RequestTable::Entry poll, Clock::time_point now) {
@@ -54,9 +67,8 @@ std::optional<Request> WatchPolls::tick(std::size_t endpoint, Clock::time_point 
 
   // The check uses the range of any poll, because the user has the right to watch that. If the user
   // was removed, the check fails, and the watches end too.
-  const auto& any_poll = std::get<wire::WatchRequest>(polls_.begin()->second.body);
   Request check;
-  check.body = wire::WatchRequest{.query = {any_poll.query.range}};
+  check.body = wire::WatchRequest{.query = {polled_range(polls_.begin()->second.body)}};
   check.only_endpoint = endpoint;
   check.deadline = now + times.attempt_timeouts * attempt_timeout_;
   check.done = [this](const Ended& ended) { end_check(ended.reply); };
@@ -105,10 +117,10 @@ bool WatchPolls::take_pulse(ErrorCode code, Clock::time_point now) {
 // A node ends a long wait without changes only after a majority has confirmed that, which is as
 // good as a check. So with a `watch_failover` above the waits, a client needs neither checks nor
 // pulses.
-bool WatchPolls::take_changes(const wire::ChangesReply& reply, Clock::time_point now) {
-  const Request* const poll = polls_.find(reply.id);
-  if (poll == nullptr || !reply.page.changes.empty()) return false;
-  const milliseconds wait(std::get<wire::WatchRequest>(poll->body).wait_ms);
+bool WatchPolls::take_page(const wire::ClientReply& reply, Clock::time_point now) {
+  const Request* const poll = polls_.empty() ? nullptr : polls_.find(wire::id_of(reply));
+  if (poll == nullptr || !is_empty_page(reply)) return false;
+  const milliseconds wait = wait_of(poll->body).value_or(milliseconds(0));
   if (failover_ <= wait || now - poll->since < wait * 9 / 10) return false;
   check_at_ = std::max(check_at_, now + failover_ - kWithoutPulses.lead);
   // The check would also have found the polls whose answer is lost.

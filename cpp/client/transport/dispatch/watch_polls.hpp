@@ -1,4 +1,4 @@
-// The polls of watches that wait at one node, for many seconds each.
+// The polls of watches and feeds that wait at one node, for many seconds each.
 //
 // Polls are parked here, so that thousands of them cost the other requests nothing. Their silence
 // says nothing about the node. So the client asks the node for pulses (docs/decisions/0100).
@@ -44,9 +44,9 @@ class WatchPolls {
   void leave_node() { has_failed_ |= !polls_.empty(); }
 
   [[nodiscard]] static bool is_pulse(std::uint64_t id);
-  // take_pulse() and take_changes() return whether overdue polls must be unparked.
+  // take_pulse() and take_page() return whether overdue polls must be unparked.
   [[nodiscard]] bool take_pulse(ErrorCode code, Clock::time_point now);
-  [[nodiscard]] bool take_changes(const wire::ChangesReply& reply, Clock::time_point now);
+  [[nodiscard]] bool take_page(const wire::ClientReply& reply, Clock::time_point now);
   // Bytes of some reply have arrived.
   void note_bytes() { has_received_during_check_ = true; }
 
@@ -63,7 +63,7 @@ class WatchPolls {
   Duration attempt_timeout_;
   RequestTable polls_;
   Clock::time_point check_at_;
-  Clock::time_point swept_at_;  // when take_changes() last returned true
+  Clock::time_point swept_at_;  // when take_page() last returned true
   bool is_checking_ = false;
   bool has_received_during_check_ = false;
   bool has_failed_ = false;

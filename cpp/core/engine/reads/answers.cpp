@@ -323,7 +323,7 @@ void Answers::answer_turn(const ClientRead& read, const Poll& poll, const Step& 
 void Answers::answer(const ClientRead& read, const kv::TopicQuery& query, const Step& step) {
   constexpr std::uint64_t kWorkPerByte = 20;
   const kv::StateMachine& store = step.applied.store();
-  const SharedBytes page(kv::encode_topic_page(store.topics(query)));
+  const SharedBytes page(kv::encode_topic_page(store.topics(query), query.is_detailed));
   backlog_.charge(kWorkPerByte * page.size(), step.now);
   step.reply(read.request, kv::CommandResult{ErrorCode::ok, store.revision(), page});
 }

@@ -1,8 +1,28 @@
 #include "core/kv/runs/message_page.hpp"
 
 #include "base/byte_reader.hpp"
+#include "core/kv/topics/keys.hpp"
 
 namespace paxledger::kv {
+
+std::string MessageQuery::key_prefix() const {
+  return is_prefix ? topic : TopicKeys(topic).prefix;
+}
+
+Result<void> MessageQuery::check() const {
+  if (!is_name(topic) && !(is_prefix && topic.empty()))
+    return Error{ErrorCode::bad_request, "invalid name of a topic: \"" + printable(topic) + "\""};
+  if (is_prefix && (of_parts || !only.empty()))
+    return Error{ErrorCode::bad_request, "parts and single numbers are read from one topic"};
+  Revision before;
+  for (const NumberRange range : only) {
+    if (range.empty() || range.first <= std::exchange(before, range.last) ||
+        range.last > kept_through) {
+      return Error{ErrorCode::bad_request, "the numbers must rise, and end by kept_through"};
+    }
+  }
+  return {};
+}
 
 void MessagePageWriter::add(std::string_view topic, const Run& run,
                             std::span<const StoredMessage> messages) {
@@ -19,6 +39,13 @@ void MessagePageWriter::append_to(std::string& out, const MessagePage& head) con
   append_varint(out, head.dropped_through.value());
   append_varint(out, head.later);
   out += groups_;
+}
+
+bool has_messages(std::string_view page) {
+  constexpr int kHeadFields = 3;
+  ByteReader in(page);
+  for (int i = 0; i < kHeadFields; ++i) in.varint();
+  return !in.empty();
 }
 
 Result<MessagePage> decode_message_page(std::string_view bytes) {

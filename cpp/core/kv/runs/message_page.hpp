@@ -29,6 +29,10 @@ struct MessageQuery {
   std::vector<NumberRange> only;
   std::uint32_t count_max = UINT32_MAX;  // 0 asks only for the other fields of the page
 
+  // Returns what the keys of its topics begin with.
+  [[nodiscard]] std::string key_prefix() const;
+  // Errors: bad_request.
+  [[nodiscard]] Result<void> check() const;
   bool operator==(const MessageQuery&) const = default;
 };
 
@@ -64,6 +68,7 @@ class MessagePageWriter {
   std::string groups_;
 };
 
+[[nodiscard]] bool has_messages(std::string_view page);
 // Errors: bad_request.
 [[nodiscard]] Result<MessagePage> decode_message_page(std::string_view bytes);
 

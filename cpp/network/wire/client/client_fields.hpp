@@ -28,6 +28,9 @@ inline bool is_extended(const WatchRequest& m) {
 inline bool is_extended(const LeasesRequest& m) {
   return !m.query.keys_from.empty();
 }
+inline bool is_extended(const TopicsRequest& m) {
+  return m.query.is_detailed;
+}
 inline bool is_extended(const ChainReply& m) {
   return m.outcomes.has_value();
 }
@@ -70,6 +73,7 @@ inline constexpr auto kChainFields = [](auto& m, auto f) { f(m.first, m.bytes_ma
 inline constexpr auto kWatchFields = [](auto& m, auto f) {
   f(m.query.range.from, m.query.range.to, m.query.from, m.query.previous, m.wait_ms);
 };
+inline constexpr auto kTopicsFields = [](auto& m, auto f) { f(m.query.prefix, m.query.from); };
 
 // The decoder tries the rows in their order, so the frequent ones come first.
 inline constexpr auto kRequestTable = table_of(
@@ -81,6 +85,10 @@ inline constexpr auto kRequestTable = table_of(
         [](auto& m, auto f) { f(m.consistency, m.prefix, m.after, m.count_max, m.at); }),
     row<RequestKind::watch, WatchRequest>(kWatchFields),
     row<RequestKind::turn, WatchRequest, Form::extended>(kWatchFields),
+    row<RequestKind::messages, MessagesRequest>([](auto& m, auto f) {
+      f(m.query.topic, m.query.is_prefix, m.query.of_parts, m.query.after, m.query.kept_through,
+        m.query.only, m.query.count_max, m.wait_ms);
+    }),
     row<RequestKind::prove, ProveRequest>([](auto& m, auto f) { f(m.from, m.to, m.known, m.at); }),
     row<RequestKind::chain, ChainRequest>(kChainFields),
     row<RequestKind::chain_with_outcomes, ChainRequest, Form::extended>(kChainFields),
@@ -94,8 +102,8 @@ inline constexpr auto kRequestTable = table_of(
     row<RequestKind::lease_keys, LeasesRequest, Form::extended>([](auto& m, auto f) {
       f(m.query.first, m.query.count_max, m.query.keys_max, m.query.keys_from);
     }),
-    row<RequestKind::topics, TopicsRequest>(
-        [](auto& m, auto f) { f(m.query.prefix, m.query.from); }),
+    row<RequestKind::topics, TopicsRequest>(kTopicsFields),
+    row<RequestKind::detailed_topics, TopicsRequest, Form::extended>(kTopicsFields),
     row<RequestKind::admin, AdminRequest>([](auto& m, auto f) {
       f(TextField(m.action, kAdminActionBytesMax), TextField(m.argument, kAdminArgumentBytesMax));
     }));
@@ -115,6 +123,7 @@ inline constexpr auto kReplyTable = table_of(
 
 // Each item of a list is an array of these fields.
 inline constexpr auto kScanItemFields = [](auto& m, auto f) { f(m.key, m.value, m.revision); };
+inline constexpr auto kNumberRangeFields = [](auto& m, auto f) { f(m.first, m.last); };
 inline constexpr auto kPastChangeFields = [](auto& m, auto f) {
   f(m.key, m.value, m.revision, m.created, m.version, m.height, m.time, m.user, m.lease, m.expired);
 };

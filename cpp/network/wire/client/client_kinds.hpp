@@ -21,6 +21,8 @@ enum class RequestKind : std::uint8_t {
   turn = 13,
   topics = 14,
   lease_keys = 15,
+  messages = 16,
+  detailed_topics = 17,
 };
 enum class ReplyKind : std::uint8_t {
   value = 1,

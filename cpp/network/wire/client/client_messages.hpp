@@ -16,6 +16,7 @@
 #include "core/kv/consistency.hpp"
 #include "core/kv/entry.hpp"
 #include "core/kv/leases/lease_list.hpp"
+#include "core/kv/runs/message_page.hpp"
 #include "core/kv/topics/topic_list.hpp"
 
 namespace paxledger::wire {
@@ -91,6 +92,15 @@ struct WatchRequest {
   bool is_turn = false;  // the range is that of a group, and it waits for a message to take
 };
 
+// Waits up to `wait_ms` for messages. The value of the reply is a kv::MessagePage, and its revision
+// is the newest one of the node. It is linearizable, except for messages that it has waited for.
+struct MessagesRequest {
+  std::uint64_t id = 0;
+  std::uint32_t budget_ms = 0;
+  kv::MessageQuery query;
+  std::uint32_t wait_ms = 0;
+};
+
 // Linearizable. The value of the reply is a kv::TopicPage.
 struct TopicsRequest {
   std::uint64_t id = 0;
@@ -114,12 +124,13 @@ struct AdminRequest {
   std::string argument;
 };
 
-using ClientRequest = std::variant<ExecuteRequest, GetRequest, ScanRequest, ChainRequest,
-                                   AdminRequest, ProveRequest, ViewRequest, HistoryRequest,
-                                   WatchRequest, LeasesRequest, DiffRequest, TopicsRequest>;
+using ClientRequest =
+    std::variant<ExecuteRequest, GetRequest, ScanRequest, ChainRequest, AdminRequest, ProveRequest,
+                 ViewRequest, HistoryRequest, WatchRequest, LeasesRequest, DiffRequest,
+                 TopicsRequest, MessagesRequest>;
 
-// Answers Execute, Get, View, Prove, Leases, Topics, Diff and Admin (`value` is its JSON), and any
-// request that failed.
+// Answers Execute, Get, View, Prove, Leases, Topics, Messages, Diff and Admin (`value` is its
+// JSON), and any request that failed.
 struct ValueReply {
   std::uint64_t id = 0;
   ErrorCode code = ErrorCode::ok;

@@ -98,6 +98,10 @@ std::optional<Error> check(const LeasesRequest& m) {
 std::optional<Error> check(const TopicsRequest& m) {
   return check_bounds({m.query.prefix, m.query.from}, {});
 }
+std::optional<Error> check(const MessagesRequest& m) {
+  RETURN_IF_ERROR(m.query.check());
+  return std::nullopt;
+}
 std::optional<Error> check(const DiffRequest& m) {
   if (m.query.user && m.query.user->size() > kv::kKeyBytesMax)
     return Error{ErrorCode::too_large, "the name of the user is too long"};

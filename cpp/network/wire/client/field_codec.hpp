@@ -61,6 +61,7 @@ class FieldWriter {
     out_.bytes(value ? value->view() : std::string_view());
   }
   void put(const kv::ScanItem& item) { put_array(kScanItemFields, item); }
+  void put(const kv::NumberRange& range) { put_array(kNumberRangeFields, range); }
   void put(const kv::PastChange& change) { put_array(kPastChangeFields, change); }
   template <class Item>
   void put(const std::vector<Item>& items) {
@@ -128,6 +129,7 @@ class FieldReader {
   // complete() sets and checks what the fields alone do not say.
   void complete(auto& /*message*/, bool /*extended*/) {}
   void complete(WatchRequest& m, bool extended) { m.is_turn = extended; }
+  void complete(TopicsRequest& m, bool extended) { m.query.is_detailed = extended; }
   void complete(ChainRequest& m, bool extended) {
     m.with_outcomes = extended;
     m.bytes_max = std::min<std::uint32_t>(m.bytes_max, kChainReplyBytesMax);
@@ -185,6 +187,7 @@ class FieldReader {
     if (next.revision == Revision(0)) in_.fail("the next place");
   }
   void get(kv::ScanItem& item) { get_array(kScanItemFields, item); }
+  void get(kv::NumberRange& range) { get_array(kNumberRangeFields, range); }
   void get(kv::PastChange& change) {
     get_array(kPastChangeFields, change);
     if (change.version == 0) change.value.reset();

@@ -72,6 +72,9 @@ class Access {
     return to_range(kv::Role::read, request.query.range);
   }
 
+  Result<void> operator()(const wire::MessagesRequest& request) const {
+    return to_keys(kv::Role::read, request.query.key_prefix());
+  }
   Result<void> operator()(const wire::TopicsRequest& request) const {
     return to_keys(kv::Role::read, request.query.prefix);
   }
