@@ -88,7 +88,7 @@ TEST(Increment, InAnyBranchOfATransactionNeedsVersion4) {
   const std::string inner = TransactionWriter().otherwise(increment_step("1")).encode();
   const std::string outer = TransactionWriter().then({Step::Kind::transaction, {}, inner}).encode();
   std::string body = outer;
-  Publication{"t#topic/", "message"}.append_to(body);
+  append_publication(body, {"t#topic/", "message"});
   EXPECT_EQ(machine.run(Transaction{outer}).code, ErrorCode::bad_request);
   EXPECT_EQ(machine.run(Publish{body, outer.size()}).code, ErrorCode::bad_request);
 }

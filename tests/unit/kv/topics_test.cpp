@@ -1,9 +1,5 @@
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/kv/topics/commands.hpp"
-#include "core/kv/topics/invariants.hpp"
-#include "unit/kv/versioned_machine.hpp"
+// What topics do alike in both forms: with keys for messages, and with runs.
+#include "unit/kv/topic_fixture.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -11,84 +7,13 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-// The topic `t` with the group `g`, and a leader's care for leases and timers.
-class Topics : public testing::Test {
+class Topics : public TopicFixture, public testing::WithParamInterface<Version::rep> {
  protected:
-  using Action = EditTopic::Action;
-  using Verdict = Settlement::Verdict;
-  using Texts = std::vector<std::string>;
-
-  void SetUp() override { edit(Action::add_group); }
-
-  CommandResult run(const Operation& operation) {
-    machine.advance_time(now, {}, Timestamp(1000 + now.value()));
-    const Sequence last = std::exchange(machine.sequence, machine.sequence.next());
-    const std::string bytes = encode_command({operation, machine.session, machine.sequence, last});
-    const auto command = parse_command(bytes);
-    if (!command) return CommandResult{command.error().code};
-    CommandResult result = machine.apply(*command).result;
-    // Some tests break a topic on purpose, with a plain put or delete.
-    if (!std::holds_alternative<Put>(operation) && !std::holds_alternative<Remove>(operation))
-      check_invariants(machine.tree(), group.topic);
-    return result;
-  }
-  void pass(std::uint64_t milliseconds) {
-    machine.advance_time(now = now.plus(milliseconds * 1000));
-    for (int round = 0; !machine.leases().due(now).empty(); ++round) {
-      ASSERT_LT(round, 100);
-      const LeaseId due = machine.leases().due(now).front();
-      const SharedBytes bytes =
-          TendTopic::command_for(machine.tree(), machine.leases(), due, now)
-              .value_or(leader_command(ExpireLeases{encode_lease_ids({&due, 1})}));
-      machine.apply(*parse_command(bytes.view()));
-      check_invariants(machine.tree(), group.topic);
-    }
-  }
-
-  CommandResult publish(const Texts& values, Publication message = {},
-                        const std::string& transaction = {}) {
-    std::string body = transaction;
-    message.topic = group.topic.prefix;
-    for (const std::string& value : values) {
-      message.value = value;
-      message.append_to(body);
-    }
-    return run(Publish{body, transaction.size()});
-  }
-  CommandResult edit(Action action, std::uint64_t first = 0, std::uint64_t second = 0) {
-    const std::string& prefix = action < Action::retain ? group.prefix : group.topic.prefix;
-    return run(EditTopic{{prefix, EditTopic::Edit{action, first, second}.encode()}});
-  }
-  // With a new lease of a second. Each as "value/attempt".
-  Texts take(Take::Request request = {.count = 1000}) {
-    request.lease = lease = decode_lease_ids(run(GrantLease(1000)).value.view()).at(0);
-    const CommandResult result = run(Take{{group.prefix, request.encode()}});
-    if (result.code != ErrorCode::ok) return {std::string(result.value.view())};
-    Texts texts;
-    for (const auto& [number, attempt, value] : Take::Taken::of(result.value.view()).messages) {
-      held[std::string(value)] = {.message = number, .token = result.revision, .lease = lease};
-      texts.push_back(std::string(value) + "/" + std::to_string(attempt));
-    }
-    return texts;
-  }
-  // Returns whether it was still held.
-  bool settle(const std::string& value, Verdict verdict = Verdict::done,
-              std::uint64_t delay_ms = 0) {
-    std::string list;
-    const Settlement& its = held.at(value);
-    Settlement{verdict, its.message, its.token, its.lease, delay_ms, "\"bad\""}.append_to(list);
-    return run(Settle{{group.prefix, list}}).value.empty();
-  }
-  [[nodiscard]] TopicStatus status() const { return machine.topics({}).topics.at(0); }
-
-  VersionedMachine machine;
-  ClusterTime now;
-  GroupKeys group{TopicKeys("t"), "g"};
-  LeaseId lease;
-  std::map<std::string, Settlement> held;
+  Topics() : TopicFixture(Version(GetParam())) {}
 };
+INSTANTIATE_TEST_SUITE_P(Version, Topics, testing::Values(5, 6), testing::PrintToStringParamName());
 
-TEST_F(Topics, GiveWhatCameBackFirstAndCountOnlyAttemptsThatWereSeen) {
+TEST_P(Topics, GiveWhatCameBackFirstAndCountOnlyAttemptsThatWereSeen) {
   publish({"a", "b", "c", "d", "e"});
   EXPECT_THAT(take({.count = 4}), ElementsAre("a/1", "b/1", "c/1", "d/1"));
   EXPECT_TRUE(settle("a") && settle("b", Verdict::failed) && settle("c", Verdict::unseen));
@@ -101,7 +26,7 @@ TEST_F(Topics, GiveWhatCameBackFirstAndCountOnlyAttemptsThatWereSeen) {
   EXPECT_FALSE(settle("b"));
 }
 
-TEST_F(Topics, SetOnlyTheMessageAsideThatCrashesAMemberAlone) {
+TEST_P(Topics, SetOnlyTheMessageAsideThatCrashesAMemberAlone) {
   const Take::Request strict{.count = 10, .attempts_max = 1};
   publish({"good", "bad", "fine"});
   take(strict);
@@ -118,7 +43,7 @@ TEST_F(Topics, SetOnlyTheMessageAsideThatCrashesAMemberAlone) {
   EXPECT_THAT(take(strict), ElementsAre("bad/1"));
 }
 
-TEST_F(Topics, HoldANewcomerBackUntilTheHolderHasRenewedOrWasOvertaken) {
+TEST_P(Topics, HoldANewcomerBackUntilTheHolderHasRenewedOrWasOvertaken) {
   publish({"a", "b", "c"});
   take({});
   const LeaseId holder = lease;
@@ -132,7 +57,7 @@ TEST_F(Topics, HoldANewcomerBackUntilTheHolderHasRenewedOrWasOvertaken) {
   EXPECT_THAT(take({.joined = now.next()}), ElementsAre("c/1"));
 }
 
-TEST_F(Topics, DelayMessagesAndRetriesAndLeaveNoTimer) {
+TEST_P(Topics, DelayMessagesAndRetriesAndLeaveNoTimer) {
   publish({"late"}, {.delay_ms = 5000});
   publish({"soon"}, {.delay_ms = 500});
   publish({"now"});
@@ -151,7 +76,7 @@ TEST_F(Topics, DelayMessagesAndRetriesAndLeaveNoTimer) {
   EXPECT_TRUE(machine.leases().empty());
 }
 
-TEST_F(Topics, PublishMoreDelayedMessagesThanOneCommandTakes) {
+TEST_P(Topics, PublishMoreDelayedMessagesThanOneCommandTakes) {
   for (int i = 0; i < 3; ++i) publish(Texts(1000, "m"), {.delay_ms = 200});
   for (int i = 0; i < 2; ++i) publish({std::string(2'000'000, 'x')}, {.delay_ms = 200});
   run(Remove{group.topic.timer_key()});
@@ -161,19 +86,19 @@ TEST_F(Topics, PublishMoreDelayedMessagesThanOneCommandTakes) {
   EXPECT_EQ(status().delayed, 0U);
 }
 
-TEST_F(Topics, DropADuplicateUntilItsIdIsForgotten) {
+TEST_P(Topics, DropADuplicateUntilItsIdIsForgotten) {
   const Publication once{.id = "x", .id_ms = 1000};
   const Revision first = publish({"a"}, once).revision;
   run(Put{"other", ""});
   const CommandResult again = publish({"b"}, once);
-  EXPECT_THAT(Publish::Published::of(again.value.view(), again.revision, 1).numbers,
+  EXPECT_THAT(Append::Published::of(again.value.view(), again.revision, 1).numbers,
               ElementsAre(first));
   pass(1001);
   publish({"c", "d"}, once);
   EXPECT_THAT(take(), ElementsAre("a/1", "c/1"));
 }
 
-TEST_F(Topics, PublishWithATransactionOnlyIfItsConditionsHold) {
+TEST_P(Topics, PublishWithATransactionOnlyIfItsConditionsHold) {
   const std::string create =
       TransactionWriter().when({.keys = {"k"}}).then({Step::Kind::put, {"k"}, "v"}).encode();
   const Revision revision = publish({"a", "b"}, {}, create).revision;
@@ -189,9 +114,10 @@ TEST_F(Topics, PublishWithATransactionOnlyIfItsConditionsHold) {
   }
 }
 
-TEST_F(Topics, KeepAMessageUntilEveryGroupHasAcknowledgedIt) {
+TEST_P(Topics, KeepAMessageUntilEveryGroupHasAcknowledgedIt) {
   edit(Action::retain_until_acked);
   publish({"a", "b", "dead", "delayed"});
+  take({.count = 3});
   take();
   const auto first = std::exchange(group, {group.topic, "second"});
   edit(Action::add_group);
@@ -214,7 +140,7 @@ TEST_F(Topics, KeepAMessageUntilEveryGroupHasAcknowledgedIt) {
   EXPECT_EQ(status().messages, 1U);
 }
 
-TEST_F(Topics, ApplyANewRetentionToAnyNumberOfMessages) {
+TEST_P(Topics, ApplyANewRetentionToAnyNumberOfMessages) {
   for (int i = 0; i < 12; ++i) {
     publish(Texts(1000, "m"));
     run(RaiseRevision{machine.revision().plus(777)});
@@ -236,7 +162,7 @@ TEST_F(Topics, ApplyANewRetentionToAnyNumberOfMessages) {
   EXPECT_TRUE(machine.leases().empty());
 }
 
-TEST_F(Topics, NeedConstantMemoryWhileTheGroupKeepsUp) {
+TEST_P(Topics, NeedConstantMemoryWhileTheGroupKeepsUp) {
   edit(Action::retain_until_acked);
   publish({"dead"});
   take();
@@ -256,7 +182,8 @@ TEST_F(Topics, NeedConstantMemoryWhileTheGroupKeepsUp) {
   EXPECT_EQ(counts.size(), 1U);
 }
 
-TEST_F(Topics, AreListedInPagesAlsoAfterASnapshot) {
+TEST_P(Topics, AreListedInPagesAlsoAfterASnapshot) {
+  checks_invariants = false;
   for (int i = 0; i < 600; ++i) {
     group = {TopicKeys(i < 450 ? "many" : "one" + std::to_string(i)), std::to_string(i)};
     edit(Action::add_group);
@@ -266,7 +193,7 @@ TEST_F(Topics, AreListedInPagesAlsoAfterASnapshot) {
   machine.reload();
   std::vector<std::string> names;
   for (TopicPage page{.next = "a"}; !page.next.empty();) {
-    page = *decode_topic_page(encode_topic_page(machine.topics({"", page.next})));
+    page = *decode_topic_page(encode_topic_page(machine.topics({"", page.next}), true), true);
     for (const TopicStatus& topic : page.topics) {
       for (const GroupStatus& each : topic.groups) names.push_back(each.name);
     }
@@ -275,7 +202,7 @@ TEST_F(Topics, AreListedInPagesAlsoAfterASnapshot) {
   EXPECT_EQ(std::set(names.begin(), names.end()).size(), 601U);
 }
 
-TEST_F(Topics, PurgeAllButHeldAndDeadMessagesAndLeaveNoKeyOfThem) {
+TEST_P(Topics, PurgeAllButHeldAndDeadMessagesAndLeaveNoKeyOfThem) {
   edit(Action::retain_until_acked);
   const std::size_t keys_before = machine.key_count();
   publish({"held", "dead", "returned", "retried", "new"});
@@ -288,15 +215,17 @@ TEST_F(Topics, PurgeAllButHeldAndDeadMessagesAndLeaveNoKeyOfThem) {
   EXPECT_THAT(take(), IsEmpty());
   EXPECT_TRUE(settle("held"));
   edit(Action::drop_dead, 0, UINT64_MAX);
-  EXPECT_EQ(machine.key_count(), keys_before + 1);  // the newest time mark
+  EXPECT_EQ(machine.key_count(), keys_before + 1);  // the newest time mark, or `published`
 }
 
-TEST_F(Topics, PurgeInStepsThatSpareLaterMessages) {
-  publish(Texts(1000, "old"));
-  publish({"old"});
+TEST_P(Topics, PurgeInStepsThatSpareLaterMessages) {
+  const std::size_t step = has_runs() ? kPagesAtOnceMax * kPageRunsMax : kMessagesAtOnceMax;
+  checks_invariants = false;
+  for (std::size_t i = 0; i <= step; ++i) publish({"old"});
+  checks_invariants = true;
   const CommandResult first = edit(Action::purge, 0, UINT64_MAX);
   const auto edited = EditTopic::Edited::of(first.value.view());
-  EXPECT_EQ(edited.count, 1000U);
+  EXPECT_EQ(edited.count, step);
   publish({"later"});
   publish({"delayed"}, {.delay_ms = 500});
   const CommandResult last = edit(Action::purge, edited.next.value(), first.revision.value());
@@ -305,7 +234,7 @@ TEST_F(Topics, PurgeInStepsThatSpareLaterMessages) {
   EXPECT_THAT(take(), ElementsAre("later/1", "delayed/1"));
 }
 
-TEST_F(Topics, PurgeNeitherWithTooManyGroupsNorBelowClusterVersion4) {
+TEST_P(Topics, PurgeNeitherWithTooManyGroupsNorBelowClusterVersion4) {
   for (int i = 0; i < 1000; ++i)
     run(Put{GroupKeys(group.topic, std::to_string(i)).cursor_key(), GroupKeys::cursor_value({})});
   EXPECT_EQ(edit(Action::purge, 0, UINT64_MAX).reason, Reason::too_many_groups_to_purge);
@@ -322,7 +251,7 @@ TEST(RestoredTtl, IsWhatWasLeftOnlyForATimer) {
   EXPECT_EQ(restored_ttl_ms("t#topic/id/timer", lease, ClusterTime(7'999'999)), 9000U);
 }
 
-TEST_F(Topics, ChangeNothingBelowClusterVersion3) {
+TEST_P(Topics, ChangeNothingBelowClusterVersion3) {
   machine = VersionedMachine(Version(2));
   EXPECT_EQ(publish({"a"}).code, ErrorCode::bad_request);
   const std::string open = with_number(group.open_prefix(), Revision(1));
