@@ -99,6 +99,22 @@ class StatusReader {
     field("error", out.error);
   }
 
+  void read_fields(NodeStatus::KeptMessages::Loss& out) const {
+    field("topic", out.topic);
+    field("count", out.count);
+    field("first", out.first);
+    field("last", out.last);
+  }
+
+  void read_fields(NodeStatus::KeptMessages& out) const {
+    field("state", out.state);
+    field("pin", out.pin);
+    field("lost", out.lost);
+    field("losses", out.losses);
+    field("cleanups", out.cleanups);
+    field("carry_obstacle", out.carry_obstacle);
+  }
+
   void read_fields(NodeStatus::Checkpoint& out) const {
     field("height", out.height);
     field("state", out.state);
@@ -246,6 +262,7 @@ class StatusReader {
 
   void read_upkeep(NodeStatus& out) const {
     field("holes", out.holes);
+    field("kept_messages", out.kept_messages);
     field("history_copies", out.history_copies);
     field("history_since", out.history_since);
     field("copied_percent", out.copied_percent);

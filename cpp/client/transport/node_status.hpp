@@ -72,6 +72,21 @@ struct NodeStatus : NodeBasics {
     std::optional<std::uint32_t> percent;
     std::string error;
   };
+  struct KeptMessages {
+    struct Loss {
+      std::string topic;
+      std::uint64_t count = 0;
+      std::uint64_t first = 0;
+      std::uint64_t last = 0;
+    };
+
+    std::string state;  // unknown, complete, copying, waiting or lost
+    std::optional<std::uint64_t> pin;
+    std::uint64_t lost = 0;
+    std::vector<Loss> losses;  // Only an administrator gets them.
+    std::uint64_t cleanups = 0;
+    std::string carry_obstacle;
+  };
   struct Checkpoint {
     std::uint64_t height = 0;
     std::string state;
@@ -200,6 +215,7 @@ struct NodeStatus : NodeBasics {
 
   // --- The upkeep ---
   std::vector<Hole> holes;
+  KeptMessages kept_messages;
   std::optional<std::uint32_t> history_copies;
   std::optional<std::string> history_since;
   std::optional<std::uint32_t> copied_percent;

@@ -199,6 +199,12 @@ struct SlotWanted {
   Slot slot;
 };
 
+// The upkeep wants this kv::Carry or kv::DropFinished in the log, so that old blocks can go. A
+// leader proposes it once, unless a newer one replaces it first. Other nodes ignore it.
+struct CleanupWanted {
+  SharedBytes command;
+};
+
 // The answer to LoadSnapshot.
 struct SnapshotLoaded {
   NodeId to;
@@ -216,11 +222,11 @@ struct DirectoryRaised {
   Version version;
 };
 
-using Input =
-    std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired, BlocksLoaded,
-                 BlocksSynced, DiskChanged, VotersWanted, NodesChanged, HandOver, StateHashed,
-                 SnapshotsChanged, SnapshotLoaded, SnapshotStored, ConnectionClosed, LinkBusy,
-                 DirectoryRaised, SnapshotWanted, OwnBlocksFound, LeadWanted, SlotWanted>;
+using Input = std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired,
+                           BlocksLoaded, BlocksSynced, DiskChanged, VotersWanted, NodesChanged,
+                           HandOver, StateHashed, SnapshotsChanged, SnapshotLoaded, SnapshotStored,
+                           ConnectionClosed, LinkBusy, DirectoryRaised, SnapshotWanted,
+                           OwnBlocksFound, LeadWanted, SlotWanted, CleanupWanted>;
 
 // --- outputs --------------------------------------------------------------------------------
 

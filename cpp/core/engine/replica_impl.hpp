@@ -257,6 +257,10 @@ class Replica::Impl {
   // --- leases (replica_leases.cpp) ---
   void propose_for_leases();
 
+  // --- commands of the upkeep (replica_cleanup.cpp) ---
+  void on(CleanupWanted& input);
+  void propose_cleanup();
+
   // --- checkpoints and snapshots (replica_checkpoints.cpp) ---
   void on(StateHashed& input);
   void on(NodeId from, const paxos::CheckpointWanted& message);

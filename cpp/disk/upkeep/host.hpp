@@ -14,8 +14,8 @@
 namespace paxledger::upkeep {
 
 // The jobs of one lane run one after the other. Different lanes may run at the same time.
-enum class Lane : std::uint8_t { snapshots, repair, compression, scrub };
-inline constexpr std::size_t kLanes = 4;
+enum class Lane : std::uint8_t { snapshots, repair, compression, scrub, messages };
+inline constexpr std::size_t kLanes = 5;
 
 // Work on at most one file. It touches neither the block store nor the store of the history.
 struct Job {
@@ -43,7 +43,8 @@ class Host {
   virtual void run(Job job) = 0;
   // The message may be lost.
   virtual void send(NodeId to, paxos::UpkeepMessage message) = 0;
-  // Passes SnapshotsChanged, SnapshotWanted, SlotWanted or OwnBlocksFound to the replica, in order.
+  // Passes SnapshotsChanged, SnapshotWanted, SlotWanted, OwnBlocksFound or CleanupWanted to the
+  // replica, in order.
   virtual void tell_replica(engine::Input input) = 0;
   // Asks for one call of Upkeep::offer_state().
   virtual void want_state() = 0;

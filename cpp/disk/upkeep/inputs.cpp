@@ -5,6 +5,16 @@
 namespace paxledger::upkeep {
 
 Situation Situation::of(const engine::Replica& replica, Instant now, Timestamp wall) {
+  Situation situation = without_pin(replica, now, wall);
+  situation.find_pin(replica);
+  return situation;
+}
+
+void Situation::find_pin(const engine::Replica& replica) {
+  pin = replica.applied().store().runs().pin().value_or(storage::kHeightMax);
+}
+
+Situation Situation::without_pin(const engine::Replica& replica, Instant now, Timestamp wall) {
   const engine::Status status = replica.status(now);
   const kv::StateMachine& state = replica.applied().store();
   Situation situation{.wall = wall,
@@ -15,7 +25,8 @@ Situation Situation::of(const engine::Replica& replica, Instant now, Timestamp w
                       .is_disk_full = status.disk_full,
                       .taken_at = now,
                       .voters = status.voters.size(),
-                      .data_bytes = status.data_bytes};
+                      .data_bytes = status.data_bytes,
+                      .leads = status.role == engine::Role::leader};
   if (std::ranges::count(status.voters, status.self) > 0) {
     const auto is_lower = [&status](NodeId voter) { return voter < status.self; };
     situation.rank = static_cast<std::size_t>(std::ranges::count_if(status.voters, is_lower));

@@ -66,8 +66,17 @@ struct Situation {
   std::size_t voters = 0;
   std::optional<std::size_t> rank;  // voters with a lower id; empty unless this node is a voter
   std::uint64_t data_bytes = 0;     // memory that the keys and values take
+  bool leads = false;
+  Height pin = storage::kHeightMax;  // the lowest block with a kept message, if there is one
+  Height asked_first;                // An operator is about to prune the blocks below it.
+
+  [[nodiscard]] bool has_pin() const { return pin != storage::kHeightMax; }
 
   [[nodiscard]] static Situation of(const engine::Replica& replica, Instant now, Timestamp wall);
+  // The two steps of of(). The second passes all pages of the run lists.
+  [[nodiscard]] static Situation without_pin(const engine::Replica& replica, Instant now,
+                                             Timestamp wall);
+  void find_pin(const engine::Replica& replica);
 };
 
 }  // namespace paxledger::upkeep

@@ -34,6 +34,31 @@ struct Hole {
   std::optional<Timestamp> before;
 };
 
+// What a node knows of the kept messages, whose bytes are in its blocks (core/kv/runs/run.hpp).
+struct KeptMessages {
+  enum class State : std::uint8_t {
+    unknown,   // The upkeep has not seen the state yet.
+    complete,  // No hole that the node knows of has a kept message.
+    copying,   // It lacks blocks from the pin on, and a peer that it hears may have them.
+    waiting,   // It lacks kept messages that only a silent peer can have.
+    lost,      // It has all that any node has, but not all.
+  };
+  // The kept messages of one topic that no node has.
+  struct Loss {
+    std::string topic;
+    std::uint64_t count = 0;  // A part of a large message counts as one.
+    Revision first;
+    Revision last;
+  };
+  static constexpr std::size_t kLossesMax = 16;
+
+  State state = State::unknown;
+  std::optional<Height> pin;     // empty: no message is kept
+  std::uint64_t lost_count = 0;  // of all topics
+  std::vector<Loss> losses;      // of the first kLossesMax topics
+  std::string carry_obstacle;    // why this leader cannot free the blocks that should go
+};
+
 struct Status {
   static constexpr std::size_t kHolesMax = 64;
 
@@ -57,6 +82,7 @@ struct Status {
   bool has_last_copy = false;  // The node holds a part that no peer it hears is known to hold.
   // Peers that sent blocks, an index or values that this node refused, since its start.
   std::vector<NodeId> wrong_peers;
+  KeptMessages messages;
 
   // --- failures; each text is empty once the same work has succeeded
   std::string snapshot_error;
@@ -75,6 +101,8 @@ struct Status {
     std::uint64_t files_repaired = 0;
     std::uint64_t bytes_fetched = 0;  // from peers, to fill holes
     std::uint64_t bytes_scrubbed = 0;
+    std::uint64_t bytes_carried = 0;  // in the commands that it has asked for as the leader
+    std::uint64_t cleanups = 0;       // the number of those commands, with kv::DropFinished
     std::uint64_t snapshots_written = 0;
     std::uint64_t snapshot_failures = 0;
     std::uint64_t pruning_failures = 0;

@@ -27,6 +27,7 @@ namespace paxledger::upkeep {
 //  3. Of the blocks below a prune mark, it stores only the values that the base needs.
 //  4. A read that meets a hole fails with `repairing`. Only if all peers have pruned what the hole
 //     lacks, a question about the past gets the same answer as there: `pruned`.
+//  5. No pruning removes a kept message, and the node fills all holes that may have one.
 // All calls come from the one thread that uses the block store.
 class Upkeep {
  public:
@@ -53,6 +54,9 @@ class Upkeep {
   using Verified = std::function<void(const Result<storage::VerifyReport>&)>;
   void verify(Verified verified);
   void note_backup(Timestamp time);
+  // Keeps the blocks of all messages that a snapshot of the node keeps now, or a later state does.
+  // A backup calls it with each read. messages/pins.hpp says how long that lasts.
+  void hold_pin();
 
   // --- reads; each has the damage repaired that it meets
   // As BlockStore::read(). Errors: pruned; repairing (a hole); io.

@@ -34,6 +34,8 @@ struct Leadership : paxos::Leader {
   Slot checkpoint_proposed;
   Slot version_proposed;
   Slot expiry_proposed;
+  Slot cleanup_proposed;
+  std::optional<SharedBytes> cleanup;  // of CleanupWanted, until it is proposed
 
   void count_own_votes(const LogProgress& log, const paxos::Membership& membership, Instant now) {
     while (!own_votes.empty() && log.is_durable(own_votes.front().first)) {
@@ -45,7 +47,7 @@ struct Leadership : paxos::Leader {
     const auto time = std::chrono::duration_cast<std::chrono::microseconds>(led_for);
     return {wall, ballot().round, ballot().node, static_cast<std::uint64_t>(time.count())};
   }
-  // An exploration has no leases.
+  // An exploration has no leases and no upkeep.
   void hash_into(StateHasher& hasher, const LogProgress& log) const {
     Leader::hash_into(hasher);
     hasher.add(batch_wait, batch_leaves_at, checkpoint_proposed, version_proposed,

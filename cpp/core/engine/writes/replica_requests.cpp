@@ -76,6 +76,7 @@ void Replica::Impl::propose_queued() {
   propose_checkpoint();
   propose_version();
   propose_for_leases();
+  propose_cleanup();
   if (requests_.queued() == 0) leader_->batch_wait.on_empty(!leader_->window().empty());
   while (leader_->is_past_barrier() && requests_.queued() > 0 && !is_disputed()) {
     const auto& limits = settings_.limits;

@@ -97,7 +97,8 @@ class UpkeepHost final : private upkeep::Host {
       os::TaskThread(os::background_work("snapshots", 10)),
       os::TaskThread(os::background_work("history", 10)),
       os::TaskThread(os::background_work("compressor", 19)),
-      os::TaskThread(os::background_work("scrub", 5))};
+      os::TaskThread(os::background_work("scrub", 5)),
+      os::TaskThread(os::background_work("messages", 10))};
 };
 
 // Writes the notice to the node's log.
