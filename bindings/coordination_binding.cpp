@@ -110,9 +110,8 @@ void release_held(Hold& self, const Call& call) {
 }
 
 py::tuple claim_of(Hold& self) {
-  const auto [key, token, lease, open_key, message, value, attempt] = self->claim();
-  return py::make_tuple(py::bytes(key), token, lease, py::bytes(open_key), message,
-                        py::bytes(value), attempt);
+  const auto [key, token, lease, message] = self->claim();
+  return py::make_tuple(py::bytes(key), token, lease, message);
 }
 
 py::class_<Hold> define_hold(py::module_& module) {

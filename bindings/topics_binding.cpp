@@ -117,12 +117,49 @@ void close_member(Member& self, const Call& call) {
   }
 }
 
-void settle_all(Member& self, const Call& call, const std::vector<HeldMessage*>& held,
-                std::uint8_t verdict, bool is_final) {
-  client::Messages messages(held.size());
-  std::ranges::transform(held, messages.begin(),
-                         [](const HeldMessage* each) { return message_of(*each); });
+// Python makes an object for a message of a fetch only if it needs one, and otherwise names it by
+// its index. A fetch that has ended does not change, so a fork can read its messages too.
+const std::shared_ptr<client::Message>& message_at(const Fetch& fetch, std::size_t index) {
+  return fetch.frozen().messages.at(index);
+}
+
+using Indices = std::vector<std::size_t>;
+
+void settle_all(Member& self, const Call& call,
+                const std::vector<std::pair<const Fetch*, Indices>>& chosen, std::uint8_t verdict,
+                bool is_final) {
+  client::Messages messages;
+  for (const auto& [fetch, indices] : chosen) {
+    if (fetch == nullptr) throw py::type_error("expected a message of a group");
+    for (const std::size_t index : indices) messages.push_back(message_at(*fetch, index));
+  }
   self->settle(messages, {.kind = client::Verdict::Kind{verdict}, .is_final = is_final}, call.done);
+}
+
+void define_fetch(py::module_& module) {
+  py::class_<Fetch> fetch(module, "Fetch");
+  fetch.def(py::init([](std::size_t count) {
+    return Fetch(std::make_shared<client::Fetch>(client::Fetch{count}));
+  }));
+  fetch.def("size", [](Fetch& self) { return self->messages.size(); });
+  fetch.def("hold", [](const Fetch& self, std::size_t index) {
+    return self.sibling<client::Hold>(message_at(self, index));
+  });
+  fetch.def("claim", [](const Fetch& self, std::size_t index) {
+    const auto [key, token, lease, number] = message_at(self, index)->claim();
+    return py::make_tuple(py::bytes(key), token, lease, number);
+  });
+  fetch.def("number",
+            [](const Fetch& self, std::size_t index) { return message_at(self, index)->number(); });
+  fetch.def("attempt", [](const Fetch& self, std::size_t index) {
+    return message_at(self, index)->attempt();
+  });
+  const auto value = [](const Fetch& self, std::size_t index, bool counts_as_seen) {
+    client::Message& message = *message_at(self, index);
+    if (counts_as_seen) message.see();
+    return py::bytes(message.value());
+  };
+  fetch.def("value", value);
 }
 
 void settle_message(HeldMessage& self, const Call& call, std::uint8_t verdict,
@@ -141,13 +178,7 @@ void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
   py::class_<client::MemberSettings>(module, "MemberSettings")
       .def(py::init<Number, bool, std::uint32_t, Number, Number, Number, std::uint32_t, bool,
                     std::optional<Number>, bool>());
-  py::class_<Fetch>(module, "Fetch")
-      .def(py::init([](std::size_t count) {
-        return Fetch(std::make_shared<client::Fetch>(client::Fetch{count}));
-      }))
-      .def("messages", [](Fetch& self) {
-        return std::vector<HeldMessage>(self->messages.begin(), self->messages.end());
-      });
+  define_fetch(module);
 
   py::class_<Member> member(module, "Member", "cpp/client/bus/member.hpp.");
   member.def(py::init(&make_member))
@@ -167,11 +198,7 @@ void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
   define_call(member, "settle", settle_all, "messages", "verdict", "is_final");
   define_call(member, "close", close_member);
 
-  hold.def("see",
-           [](HeldMessage& self) {
-             if (!self.is_forked()) message_of(self)->see();
-           })
-      .def("is_overdue", [](HeldMessage& self) { return message_of(self)->is_overdue(); })
+  hold.def("is_overdue", [](HeldMessage& self) { return message_of(self)->is_overdue(); })
       .def("is_past_deadline",
            [](HeldMessage& self) { return message_of(self)->is_past_deadline(); })
       .def("extend", [](HeldMessage& self, Number milliseconds) {
@@ -187,17 +214,21 @@ void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
 using Inbox = Handle<client::Inbox>;
 using SourceId = client::Inbox::SourceId;
 
-std::tuple<py::list, py::list, std::vector<SourceId>> take_arrivals(Inbox& self,
-                                                                    std::size_t count) {
+using SourceIds = std::vector<SourceId>;
+
+std::tuple<Fetch, SourceIds, py::list, SourceIds> take_arrivals(Inbox& self, std::size_t count) {
   enter();
   const client::Inbox::Arrivals arrivals = self->take(count);
-  py::list messages;
-  for (const auto& [source, message] : arrivals.messages)
-    messages.append(py::make_tuple(source, HeldMessage(message)));
+  Fetch fetch(std::make_shared<client::Fetch>());
+  SourceIds sources;
+  for (const auto& [source, message] : arrivals.messages) {
+    sources.push_back(source);
+    fetch->messages.push_back(message);
+  }
   py::list failures;
   for (const auto& [source, error] : arrivals.failures)
     failures.append(py::make_tuple(source, bindings::to_python(client::Outcome::of(error))));
-  return {messages, failures, arrivals.signalled};
+  return {std::move(fetch), sources, failures, arrivals.signalled};
 }
 
 void define_inbox(py::module_& module) {
@@ -213,7 +244,8 @@ void define_inbox(py::module_& module) {
   inbox.def("remove", [](Inbox& self, SourceId id) { self->remove(id); })
       .def("set_prefetch", [](Inbox& self, std::size_t count) { self->set_prefetch(count); })
       .def("signal", [](Inbox& self, SourceId id) { self->signal(id); })
-      .def("take", &take_arrivals, "[(source, hold)], [(source, outcome)], and the signalled.")
+      .def("take", &take_arrivals,
+           "The messages, their sources, [(source, outcome)], and the signalled.")
       .def("close", [](Inbox& self) {
         if (!self.is_forked()) self->close();
       });

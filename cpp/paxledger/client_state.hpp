@@ -70,7 +70,7 @@ struct ClientState : std::enable_shared_from_this<ClientState> {
   using StartHold = std::function<void(client::Hold&, const client::Client::Callback&)>;
   [[nodiscard]] std::optional<Lock> hold(const std::string& context, const StartHold& start);
   // With `releases`, the destructor of the result releases the lock.
-  [[nodiscard]] Lock lock_of(const std::shared_ptr<client::Hold>& held, bool releases);
+  [[nodiscard]] Lock lock_of(std::shared_ptr<client::Hold> held, bool releases);
   // From now on, the lock guards the writes of this thread.
   static void guard_this_thread(const Lock& lock);
   [[nodiscard]] static Lease lease_of(Lock lock) { return Lease(std::move(lock.state_)); }

@@ -8,7 +8,7 @@ struct Lease::State {
   State(ClientState& its_owner, std::shared_ptr<client::Hold> its_hold)
       : owner(its_owner.shared_from_this()), hold(std::move(its_hold)) {}
   ~State() {
-    if (!releases || hold.is_forked()) return;
+    if (!releases || hold.is_forked() || !hold->needs_release()) return;
     stop_guarding();
     client::await([this](const auto& done) { hold->release(done); });
   }
@@ -46,8 +46,8 @@ std::optional<Lock> ClientState::hold(const std::string& context, const StartHol
   return lock_of(held, true);
 }
 
-Lock ClientState::lock_of(const std::shared_ptr<client::Hold>& held, bool releases) {
-  auto state = std::make_shared<Lease::State>(*this, held);
+Lock ClientState::lock_of(std::shared_ptr<client::Hold> held, bool releases) {
+  auto state = std::make_shared<Lease::State>(*this, std::move(held));
   state->releases = releases;
   state->id = state->hold->lease().value();
   return Lock(std::move(state));
@@ -160,7 +160,7 @@ std::vector<client::Guard> ClientState::guards(const std::vector<const Lock*>& n
   std::vector<client::Guard> guards;
   for (const Lock* lock : named) {
     if (lock == nullptr) throw BadRequest("guard must be a lock, not null");
-    guards.push_back(client::guard_of(hold_of(*lock).claim()));
+    guards.push_back(hold_of(*lock).guard());
   }
   if (unguarded) return guards;
   for (const auto& each : locks_of_thread()) {
@@ -169,7 +169,7 @@ std::vector<client::Guard> ClientState::guards(const std::vector<const Lock*>& n
       continue;
     const auto is_it = [&lock](const Lock* other) { return other->state_ == lock; };
     if (std::ranges::any_of(named, is_it)) continue;
-    guards.push_back(client::guard_of(lock->hold->claim()));
+    guards.push_back(lock->hold->guard());
     guards.back().lost.message += ". To write without the lock, pass {.unguarded = true}";
   }
   return guards;
@@ -189,7 +189,7 @@ std::string Lock::key() const {
 }
 
 void Lock::check() const {
-  if (!held()) throw LockLost(client::guard_of(state_->hold->claim()).lost.message);
+  if (!held()) throw LockLost(state_->hold->guard().lost.message);
 }
 
 Lock Client::lock(std::string_view name, const LockOptions& options) {

@@ -27,9 +27,8 @@ client::MemberSettings settings_of(const SubscribeOptions& options, std::uint32_
 Message public_message(ClientState& owner, const std::shared_ptr<client::Message>& held,
                        bool releases) {
   held->see();
-  recipes::Claim claim = held->claim();
-  return {std::move(claim.value), claim.message.value(), claim.attempt,
-          owner.lock_of(held, releases), std::string(kv::topic_of(claim.key))};
+  return {std::string(held->value()), held->number().value(), held->attempt(),
+          owner.lock_of(held, releases), std::string(held->topic())};
 }
 
 void settle_message(const Message& message, const client::Verdict& verdict, const char* context) {
@@ -139,9 +138,10 @@ std::vector<Message> Subscription::fetch(std::size_t count, std::optional<Second
     messages.push_back(std::move(*message));
   }
   if (state_->reader) return messages;
-  for (const auto& held :
-       value_or_throw((*state_->member)->fetch(count, duration_of(timeout)), "subscribe: "))
-    messages.push_back(public_message(*state_->owner, held, true));
+  const client::Messages fetched =
+      value_or_throw((*state_->member)->fetch(count, duration_of(timeout)), "subscribe: ");
+  messages.reserve(fetched.size());
+  for (const auto& held : fetched) messages.push_back(public_message(*state_->owner, held, true));
   return messages;
 }
 

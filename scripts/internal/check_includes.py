@@ -63,7 +63,7 @@ ROWS = {
     "client": f"{CLIENT} recipes kubernetes",
     "client/transport": CLIENT,
     "client/proofs": f"{CLIENT} client/transport",
-    "client/keys": f"{CLIENT} client/transport client/proofs",
+    "client/keys": f"{CLIENT} client/transport client/proofs client/bus/upload.hpp",
     "client/history": f"{CLIENT} client/transport client/proofs client/keys recipes/undo.hpp "
     "kubernetes",
     "client/coordination": f"{CLIENT} client/transport client/keys recipes",

@@ -4,6 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/json/text.hpp"
+#include "client/bus/joined_outcome.hpp"
+#include "client/keys/settlements.hpp"
 
 namespace paxledger::client {
 namespace {
@@ -23,33 +25,8 @@ std::string error_as_json(std::string error) {
   }
 }
 
-// Joins the outcomes of several requests: the first error, and the sum of the counts.
-class JoinedOutcome {
- public:
-  explicit JoinedOutcome(Client::Callback done)
-      : state_(std::make_shared<State>(State{std::move(done)})) {}
-
-  // Returns the callback for one request. Call each once, under the same lock. The last call ends
-  // the whole, so keep one part back until all others are made.
-  [[nodiscard]] Client::Callback part() const {
-    ++state_->left;
-    return [state = state_](const Outcome& outcome) {
-      const std::uint64_t count = state->outcome.count + outcome.count;
-      if (state->outcome.ok() && (!outcome.ok() || outcome.revision != Revision(0)))
-        state->outcome = outcome;
-      state->outcome.count = count;
-      if (--state->left == 0) state->done(state->outcome);
-    };
-  }
-
- private:
-  struct State {
-    Client::Callback done;
-    std::size_t left = 0;
-    Outcome outcome;
-  };
-  std::shared_ptr<State> state_;
-};
+// The verdicts of a full batch fit into one command, even if each has an error of its own.
+static_assert(kv::kBatchMessagesMax * (kv::kLabelBytesMax + 64) < kv::kValueBytesMax);
 
 }  // namespace
 
@@ -79,26 +56,33 @@ void Holdings::add_lease(LeaseId id, LeaseClock::time_point sent) {
   if (!is_timer_running_) run_timer();
 }
 
-Messages Holdings::add(const kv::Take::Taken& taken, Revision token) {
-  const std::string held = group.held_prefix();
-  const std::string open = group.open_prefix();
-  auto& messages = leases_.at(current_).messages;
-  Messages added;
-  for (const auto& [number, attempt, value] : taken.messages) {
-    const auto& message =
-        added.emplace_back(std::make_shared<Message>(*background_->client(), shared_from_this()));
-    message->adopt({kv::with_number(held, number), token, current_, kv::with_number(open, number),
-                    number, std::string(value), attempt});
-    if (settings.ack_within_ms != 0)
-      message->ack_deadline_ =
-          background_->now() + std::chrono::milliseconds(settings.ack_within_ms);
-    if (taken.is_suspect) suspect_ = message;
-    message->serial_ = ++last_serial_;
-    messages.emplace(message->serial_, message);
+Holdings::Added Holdings::add(kv::Take::Taken taken, Revision token, LoadedMessages loaded) {
+  const auto handout = std::make_shared<const Handout>(Handout{
+      shared_from_this(), token, current_, std::move(taken.given), std::move(loaded.owners)});
+  std::optional<Clock::time_point> ack_deadline;
+  if (settings.ack_within_ms != 0)
+    ack_deadline = background_->now() + std::chrono::milliseconds(settings.ack_within_ms);
+  auto& listed = leases_.at(current_).messages;
+  const std::vector<kv::PagedMessage>& contents = loaded.page.messages;
+  auto content = contents.begin();
+  Added added;
+  added.loaded.reserve(contents.size());
+  for (const kv::Take::Given& given : handout->given) {
+    for (Revision number = given.numbers.first; number <= given.numbers.last;
+         number = number.next()) {
+      while (content != contents.end() && content->number < number) ++content;
+      const bool is_loaded = content != contents.end() && content->number == number;
+      auto message = std::make_shared<Message>(*background_->client(), handout, given,
+                                               is_loaded ? *content : kv::PagedMessage{number});
+      message->ack_deadline_ = ack_deadline;
+      message->place_ = listed.insert(listed.end(), message);
+      if (taken.is_suspect) suspect_ = message;
+      (is_loaded ? added.loaded : added.missing).push_back(std::move(message));
+    }
   }
-  held_count_ += added.size();
-  // The next take might not fit into this lease.
-  if (messages.size() + kv::kMessagesAtOnceMax > kv::kLeaseKeysMax) retire();
+  held_count_ += added.loaded.size() + added.missing.size();
+  // The keys of the next take might not fit into this lease.
+  if (listed.size() + kv::kMessagesAtOnceMax > kv::kLeaseKeysMax) retire();
   return added;
 }
 
@@ -134,46 +118,43 @@ bool Holdings::is_giving_back() const {
 
 // --- verdicts -----------------------------------------------------------------------------------
 
-std::string Holdings::encode_verdict(const Message& message, const Verdict& verdict) const {
+Message::PendingVerdict Holdings::decide(const Message& message, const Verdict& verdict) const {
   using enum Verdict::Kind;
-  const recipes::Claim& claim = message.claim_;
   Verdict::Kind kind = verdict.kind;
   // A message that the program never read does not use up an attempt, unless the program itself has
   // given a delay or an error.
   const bool has_reason = verdict.delay_ms || (!verdict.error.empty() && !message.has_timed_out_);
   if ((kind == failed || kind == dropped) && !message.is_seen_ && !has_reason) kind = unseen;
-  if (kind == failed && settings.attempts_max != 0 && claim.attempt >= settings.attempts_max)
+  if (kind == failed && settings.attempts_max != 0 && message.attempt() >= settings.attempts_max)
     kind = dead;
-  const std::uint64_t doubled = settings.backoff_ms
-                                << std::min<std::uint64_t>(claim.attempt - 1, 28);
-  const std::uint64_t delay_ms =
-      verdict.delay_ms.value_or(std::min(doubled, settings.backoff_ms_max));
-  std::string error;
   if (kind == dead) {
-    error = error_as_json(verdict.error.empty() ? "its member gave no reason" : verdict.error);
+    return {dead, 0,
+            error_as_json(verdict.error.empty() ? "its member gave no reason" : verdict.error)};
   }
-  std::string bytes;
-  kv::Settlement{kind, claim.message, claim.token, claim.lease, delay_ms, error}.append_to(bytes);
-  return bytes;
+  if (kind != failed) return {kind};
+  const std::uint64_t doubled = settings.backoff_ms
+                                << std::min<std::uint64_t>(message.attempt() - 1, 28);
+  return {failed, verdict.delay_ms.value_or(std::min(doubled, settings.backoff_ms_max))};
 }
 
 void Holdings::settle(const Messages& messages, const Verdict& verdict, Client::Callback done) {
   const auto held = background_->lock();
-  if (std::ranges::any_of(messages,
-                          [this](const auto& each) { return each->holdings_.get() != this; }))
+  if (std::ranges::any_of(messages, [this](const auto& each) { return &each->holdings_ != this; }))
     return done(Outcome::of({ErrorCode::bad_request, "a message is of another subscription"}));
   invariant(verdict.is_final || verdict.kind == Verdict::Kind::done,
             "only an acknowledgement may be other than final");
-  const bool must_hold = needs_held_message(verdict.kind);
-  const JoinedOutcome joined([done = std::move(done), must_hold, messages](const Outcome& outcome) {
-    if (!outcome.ok() || outcome.count == 0 || !must_hold) return done(outcome);
-    Error lost = guard_of(messages.front()->claim_).lost;
-    if (outcome.count < messages.size()) {
-      lost.message = std::to_string(outcome.count) + " of " + std::to_string(messages.size()) +
-                     " messages are no longer this member's; the others are settled";
-    }
-    done(Outcome::of(lost));
-  });
+  const auto must_be_held =
+      needs_held_message(verdict.kind) && !messages.empty() ? messages.front() : nullptr;
+  const JoinedOutcome joined(
+      [done = std::move(done), must_be_held, count = messages.size()](const Outcome& outcome) {
+        if (!outcome.ok() || outcome.count == 0 || !must_be_held) return done(outcome);
+        Error lost = must_be_held->guard().lost;
+        if (outcome.count < count) {
+          lost.message = std::to_string(outcome.count) + " of " + std::to_string(count) +
+                         " messages are no longer this member's; the others are settled";
+        }
+        done(Outcome::of(lost));
+      });
   const Client::Callback own = joined.part();
   std::uint64_t lost_count = 0;
   Messages batch;
@@ -191,17 +172,17 @@ void Holdings::settle(const Messages& messages, const Verdict& verdict, Client::
         batched_.push_back(message);
       }
     }
-    if (batch.size() == kv::kMessagesAtOnceMax)
+    if (batch.size() == kv::kBatchMessagesMax)
       send_verdicts(std::exchange(batch, {}), joined.part());
   }
-  if (!batch.empty()) send_verdicts(batch, joined.part());
+  if (!batch.empty()) send_verdicts(std::move(batch), joined.part());
   own({.count = lost_count});
 }
 
 void Holdings::end_with_verdict(Message& message, const Verdict& verdict) {
-  message.pending_verdict_ = encode_verdict(message, verdict);
+  message.pending_verdict_ = decide(message, verdict);
   if (verdict.kind == Verdict::Kind::failed &&
-      message.pending_verdict_[0] == static_cast<char>(Verdict::Kind::dead))
+      message.pending_verdict_->kind == Verdict::Kind::dead)
     warn(message, "has failed in its last attempt, and becomes a dead letter");
   if (message.has_timed_out_) return message.end(verdict.error, {});
   if (verdict.kind == Verdict::Kind::dropped)
@@ -212,15 +193,14 @@ void Holdings::end_with_verdict(Message& message, const Verdict& verdict) {
 
 // The history keeps a reply, so its key can go at once. But no transaction may write a key twice.
 // So the next reply deletes it, or else its time to live, which also covers a crash.
-std::string Holdings::encode_acknowledgement(const Message& message) {
+std::string Holdings::encode_reply(const Message& message) {
   constexpr std::uint64_t kReplyTtlMs = 1000;
   constexpr std::size_t kDeletesMax = 8;
   kv::TransactionWriter writer;
-  recipes::add_acknowledgement(writer, message.claim_);
   invariant(message.reply_.has_value(), "only a reply is acknowledged by a transaction");
 
   const std::string prefix = reply_prefix_of(kv::topic_of(group.prefix));
-  const Revision own = message.claim_.message;
+  const Revision own = message.number();
   std::erase(replied_, own);  // A rewind brings a request again.
   for (std::size_t count = 0; count < kDeletesMax && !replied_.empty(); ++count) {
     writer.then({kv::Step::Kind::remove, {kv::with_number(prefix, replied_.back())}});
@@ -230,56 +210,66 @@ std::string Holdings::encode_acknowledgement(const Message& message) {
                .keys = {kv::with_number(prefix, own)},
                .value = message.reply_->view(),
                .ttl_ms = kReplyTtlMs});
-  return writer.encode();
+  kv::AppendWriter append;
+  append.acknowledge(group.prefix, message.settlement());
+  return append.encode(writer.encode());
 }
 
-// A verdict cannot write a key, so a transaction takes its place, and ends as it would.
+// A kv::Settle cannot write a key, so a kv::Append takes its place, and ends as it would.
 void Holdings::send_reply(const std::shared_ptr<Message>& message, const Client::Callback& done) {
   constexpr auto kPauseWithoutRoom = std::chrono::milliseconds(500);
-  if (background_->client() == nullptr) return send_verdicts({message}, done);
+  if (background_->client() == nullptr) {
+    send_verdicts({message}, done);
+    return;
+  }
   ++message->verdicts_under_way_;
   ++settles_under_way_;
   const auto answered = [this, self = shared_from_this(), message, done,
-                         kPauseWithoutRoom](const ReceiptOutcome& end) {
-    Outcome outcome = end.put;
+                         kPauseWithoutRoom](Outcome outcome) {
     if (outcome.ok()) {
       outcome.value = {};
-      replied_.push_back(message->claim_.message);
-    } else if (outcome.reason == Reason::lock_lost || outcome.reason == Reason::results_lost) {
+      replied_.push_back(message->number());
+    } else if (outcome.code == ErrorCode::compare_failed ||
+               outcome.reason == Reason::results_lost) {
       outcome = {.value = SharedBytes(std::string(sizeof(Revision), '\0')), .count = 1};
-    } else if (outcome.reason == Reason::data_limit) {
+    } else if (is_out_of_room(outcome.reason)) {
       without_room_ = message;
       message->resend_at_ = background_->now() + kPauseWithoutRoom;
     }
     on_verdicts_answered({message}, outcome);
     done(std::move(outcome));
   };
-  commit(*background_->client(), encode_acknowledgement(*message), {{guard_of(message->claim_)}},
-         {}, background_->locked(answered));
+  const std::string body = encode_reply(*message);
+  background_->client()->execute(kv::Append{body}, {}, background_->locked(answered));
 }
 
 // Sends the pending verdict of each message. A message that has none is acknowledged.
-void Holdings::send_verdicts(const Messages& messages, const Client::Callback& done) {
+Detached Holdings::send_verdicts(Messages messages, Client::Callback done) {
+  const auto self = shared_from_this();
   if (background_->client() == nullptr) {
-    return done(
+    co_return done(
         {.code = ErrorCode::shutting_down,
          .message = "the client was closed before a node confirmed it; the lease will expire"});
   }
-  std::string list;
+  Settlements settlements;
   for (const auto& message : messages) {
-    list += message->pending_verdict_.empty() ? encode_verdict(*message, {})
-                                              : message->pending_verdict_;
+    settlements.add(message->settlement(), message->given_.numbers);
     ++message->verdicts_under_way_;
   }
+  const std::string list = settlements.encode();
+  const kv::Operation command = kv::Settle{{group.prefix, list}};
+  const Budget budget(*background_->client(), {});
   ++settles_under_way_;
-  const auto answered = [self = shared_from_this(), messages, done](Outcome outcome) {
-    self->on_verdicts_answered(messages, outcome);
-    // The result lists the numbers of the messages that the member no longer held.
-    outcome.count = outcome.ok() ? outcome.value.size() / sizeof(Revision) : 0;
-    done(std::move(outcome));
-  };
-  background_->client()->execute(kv::Settle{{group.prefix, list}}, {},
-                                 background_->locked(answered));
+  Outcome outcome;
+  // Other commands may have used up the work of a block. The next block has its own.
+  for (bool is_due = true; is_due; is_due = outcome.reason == Reason::block_read_too_much) {
+    const CallOptions call = budget.left();
+    outcome = co_await calls_.execute(command, call);
+  }
+  on_verdicts_answered(messages, outcome);
+  // The result lists the numbers of the messages that the member no longer held.
+  outcome.count = outcome.ok() ? outcome.value.size() / sizeof(Revision) : 0;
+  done(std::move(outcome));
 }
 
 void Holdings::on_verdicts_answered(const Messages& messages, const Outcome& outcome) {
@@ -291,13 +281,13 @@ void Holdings::on_verdicts_answered(const Messages& messages, const Outcome& out
     --message->verdicts_under_way_;
     warn_of_answer(*message, outcome);
     if (outcome.ok()) {
-      const bool is_acknowledged = message->pending_verdict_.empty() && outcome.value.empty();
+      const bool is_acknowledged = !message->pending_verdict_ && outcome.value.empty();
       if (is_acknowledged) message->is_settled_by_program_ = true;
-      message->pending_verdict_.clear();
+      message->pending_verdict_.reset();
       message->forget();
       remove(*message);
     } else if (!may_retry) {
-      forget_lease(message->claim_.lease, outcome.error().message);
+      forget_lease(message->handout_->lease, outcome.error().message);
     }
   }
   send_batched_verdicts();
@@ -313,9 +303,10 @@ void Holdings::send_batched_verdicts() {
   if (!due.empty()) settle(due, {Verdict::Kind::failed}, ignore_outcome);
 }
 
-void Holdings::remove(const Message& message) {
-  const auto lease = leases_.find(message.claim_.lease);
-  if (lease != leases_.end()) lease->second.messages.erase(message.serial_);
+// The caller keeps the message alive.
+void Holdings::remove(Message& message) {
+  if (const auto place = std::exchange(message.place_, std::nullopt))
+    leases_.at(message.handout_->lease).messages.erase(*place);
 }
 
 // --- warnings ------------------------------------------------------------------------------------
@@ -323,7 +314,7 @@ void Holdings::remove(const Message& message) {
 void Holdings::warn(const Message& message, const std::string& text) {
   const bool is_job = settings.concurrency > 0 && message.is_seen_;
   if (!is_job || warnings_.size() == kHoldingsWarningsMax) return;
-  warnings_.push_back("message " + std::to_string(message.claim_.message.value()) + " " + text);
+  warnings_.push_back("message " + std::to_string(message.number().value()) + " " + text);
 }
 
 // Warns once that the verdict on a job has not arrived.
@@ -345,7 +336,7 @@ void Holdings::warn_of_answer(Message& message, const Outcome& outcome) {
 void Holdings::warn_of_doubts() {
   for (const auto& [id, lease] : leases_) {
     if (!background_->renewals().is_in_doubt(id)) continue;
-    for (const auto& [serial, message] : lease.messages) {
+    for (const auto& message : lease.messages) {
       if (!std::exchange(message->has_warned_of_doubt_, true))
         warn(*message, "is in doubt until the cluster answers: " + std::string(kNotRenewed));
     }
@@ -372,11 +363,9 @@ void Holdings::drop_messages(LeaseId id) {
   const auto lease = leases_.find(id);
   if (lease == leases_.end()) return;
   if (id == current_) current_ = kNoLease;
-  Messages messages;
-  messages.reserve(lease->second.messages.size());
-  for (const auto& [serial, message] : lease->second.messages) {
-    if (!is_closed_) warn_of_verdict(*message, kMemberLostLease);
-    messages.push_back(message);
+  const Messages messages(lease->second.messages.begin(), lease->second.messages.end());
+  if (!is_closed_) {
+    for (const auto& message : messages) warn_of_verdict(*message, kMemberLostLease);
   }
   settle(messages, {Verdict::Kind::dropped}, ignore_outcome);
   end_retired_leases();
@@ -389,7 +378,8 @@ void Holdings::forget_lease(LeaseId id, const std::string& reason) {
   if (!lease) return;
   if (id == current_) current_ = kNoLease;
   background_->renewals().forget(id);
-  for (const auto& [serial, message] : lease.mapped().messages) message->end(reason, {});
+  for (const auto& message : lease.mapped().messages) message->place_.reset();
+  for (const auto& message : lease.mapped().messages) message->end(reason, {});
 }
 
 // Keeps invariant 2.
@@ -459,7 +449,7 @@ void Holdings::tick() {
   const bool watches_keys = held_count_ <= kWatchedMax && now > used_at_ + kHoldingsTick;
   Messages due;
   for (const auto& [id, lease] : leases_) {
-    for (const auto& [serial, message] : lease.messages) {
+    for (const auto& message : lease.messages) {
       if (message->verdicts_under_way_ > 0) continue;
       if (message->state() == Message::State::settling) {
         if (message->resend_at_ <= now) due.push_back(message);
@@ -485,8 +475,8 @@ void Holdings::check_invariants() const {
   invariant(current_ == kNoLease || leases_.contains(current_), "the current lease is listed");
   std::size_t held = 0;
   for (const auto& [id, lease] : leases_) {
-    for (const auto& [serial, message] : lease.messages) {
-      invariant(message->claim_.lease == id, "a message is listed under its lease");
+    for (const auto& message : lease.messages) {
+      invariant(message->handout_->lease == id, "a message is listed under its lease");
       invariant(message->state() != Message::State::finished, "no finished message is listed");
       if (message->state() == Message::State::held) ++held;
     }

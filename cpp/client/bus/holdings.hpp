@@ -1,9 +1,10 @@
 // The messages (jobs) that a member of a consumer group holds, and their leases.
 //
-// In the cluster, a held message is a key `held/N` with the member's lease (kv/topics). While that
-// key exists, no other member of the group gets the message. The member ends that with a verdict,
-// such as `done` or `failed`. A verdict names the lease and the *token*, the revision that created
-// the key. So a verdict that arrives late cannot touch the message of its next holder.
+// In the cluster, a held message has a key with the member's lease: its own `held/N`, or the holder
+// of its range (core/kv/topics/ranges.hpp). Meanwhile, no other member of the group gets the
+// message. The member ends that with a verdict, such as `done` or `failed`. A verdict names the
+// lease and the *token*, the revision that created the key. So a verdict that arrives late cannot
+// touch the message of its next holder.
 //
 // New messages are taken under the *current* lease. A *retired* lease gets no more messages, and is
 // ended when those that it has are settled.
@@ -17,12 +18,12 @@
 //     interrupted. But Message::ending() tells it, upon which `paxledger work` kills its command.
 //     An acknowledgement now fails with Reason::lock_lost.
 //  3. Unless the revocation arrives first, the cluster expires the lease, no earlier than the full
-//     `ttl_ms` after that renewal. That deletes `held/N`. The cluster cannot tell this from a
+//     `ttl_ms` after that renewal. That deletes the key. The cluster cannot tell this from a
 //     crash: the attempt counts, and the message is now a *suspect*, which may have killed its
 //     worker. A later take gets it without other messages. If its attempts are used up, and it
 //     was handed out alone the last time, it becomes a dead letter instead.
 //  4. When the connection returns, the member sends its pending verdicts, and ends the old lease.
-//     A verdict counts if `held/N` is still the member's, and is ignored otherwise. The member then
+//     A verdict counts if the key is still the member's, and is ignored otherwise. The member then
 //     gets a new lease, and takes messages again. Its fetches have waited, and see no error.
 // So the job is not lost, but it may run twice, even at the same time. Its writes take effect only
 // once if they share a transaction with Message::acknowledgement().
@@ -36,6 +37,7 @@
 #include <map>
 
 #include "client/bus/message.hpp"
+#include "client/bus/message_reads.hpp"
 
 namespace paxledger::client {
 
@@ -53,10 +55,12 @@ struct MemberSettings {
   // An overdue message stays held until the program settles it. work() sets this, so that a job
   // does not run again before its handler has ended.
   bool keeps_overdue = false;
-  // A member that creates its group ends a provisional retention (topic_edits.hpp). The simulator
-  // has no such retention, and turns this off, because its stored cases depend on each request.
-  bool reviews_retention = true;
 };
+
+// Returns whether the cluster has refused a write because of one of its limits for space.
+[[nodiscard]] constexpr bool is_out_of_room(Reason reason) {
+  return reason == Reason::data_limit || reason == Reason::message_limit;
+}
 
 // Callers hold the lock of the Background. Only settle() takes it itself.
 //
@@ -78,8 +82,13 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   void add_lease(LeaseId id, LeaseClock::time_point sent);
   // Retires the current lease, if there is one.
   void retire();
+  // The messages of a take, by rising numbers.
+  struct Added {
+    Messages loaded;
+    Messages missing;  // `loaded` did not have their bytes. The caller must settle them.
+  };
   // Precondition: the messages were taken with lease().
-  [[nodiscard]] Messages add(const kv::Take::Taken& taken, Revision token);
+  [[nodiscard]] Added add(kv::Take::Taken taken, Revision token, LoadedMessages loaded);
 
   // Outcome::count is the number of messages that were no longer held. For `done` and `dead`, any
   // such message gives the error Reason::lock_lost. A message of another member is a bad_request.
@@ -109,18 +118,19 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
  private:
   friend Message;
   struct Lease {
-    std::map<std::uint64_t, std::shared_ptr<Message>> messages;  // by their serial numbers
-    bool is_ending = false;  // The request that ends it is under way.
+    std::list<std::shared_ptr<Message>> messages;  // in the order in which they were taken
+    bool is_ending = false;                        // The request that ends it is under way.
   };
 
-  [[nodiscard]] std::string encode_verdict(const Message& message, const Verdict& verdict) const;
+  [[nodiscard]] Message::PendingVerdict decide(const Message& message,
+                                               const Verdict& verdict) const;
   void end_with_verdict(Message& message, const Verdict& verdict);
-  void send_verdicts(const Messages& messages, const Client::Callback& done);
+  Detached send_verdicts(Messages messages, Client::Callback done);
   void send_reply(const std::shared_ptr<Message>& message, const Client::Callback& done);
-  [[nodiscard]] std::string encode_acknowledgement(const Message& message);
+  [[nodiscard]] std::string encode_reply(const Message& message);
   void on_verdicts_answered(const Messages& messages, const Outcome& outcome);
   void send_batched_verdicts();
-  void remove(const Message& message);
+  void remove(Message& message);
 
   void warn(const Message& message, const std::string& text);
   void warn_of_verdict(Message& message, const std::string& cause);
@@ -144,9 +154,8 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   LeaseId current_;
   Clock::time_point used_at_;   // The member last asked for the current lease at this time.
   std::size_t held_count_ = 0;  // held messages in `leases_`
-  std::uint64_t last_serial_ = 0;
   std::weak_ptr<Message> suspect_;
-  std::weak_ptr<Message> without_room_;  // the last message whose reply hit the data limit
+  std::weak_ptr<Message> without_room_;  // the last message whose reply found no room
   std::vector<Revision> replied_;        // The next reply deletes the keys of these.
   std::size_t settles_under_way_ = 0;
   Messages batched_;  // Their verdicts wait for the answer to one of those requests.

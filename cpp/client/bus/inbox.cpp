@@ -81,9 +81,9 @@ void Inbox::start_take() {
   }
   if (!next || unsettled >= prefetch_) return;
   // Whatever the limit is, no more than one full take waits for a slow reader.
-  if (messages_.size() >= kv::kMessagesAtOnceMax) return;
+  if (messages_.size() >= kv::kBatchMessagesMax) return;
   const std::size_t count =
-      std::min(prefetch_ - unsettled, kv::kMessagesAtOnceMax - messages_.size());
+      std::min(prefetch_ - unsettled, kv::kBatchMessagesMax - messages_.size());
 
   sources_.remove(next);
   sources_.push_back(next);

@@ -3,13 +3,13 @@
 #include <algorithm>
 
 #include "client/bus/inbox.hpp"
-#include "client/bus/topic_edits.hpp"
 #include "client/coordination/overview.hpp"
 
 namespace paxledger::client {
 namespace {
 
 constexpr Duration kMemberPause = std::chrono::milliseconds(100);
+constexpr unsigned kPauseDoublingsMax = 5;
 // After the `max_wait` of a fetch, the cluster still has this long for each answer.
 constexpr Duration kFetchGrace = std::chrono::seconds(1);
 // While a member counts its idle time, its polls have these bounds. An outage that does not make a
@@ -70,7 +70,7 @@ Result<Messages> Member::fetch(std::size_t count, std::optional<Duration> max_wa
   const auto wanted = std::make_shared<Fetch>(Fetch{count});
   const Outcome outcome = await([&](const auto& done) { fetch(wanted, max_wait, done); });
   if (!outcome.ok()) return outcome.error();
-  return wanted->messages;
+  return std::move(wanted->messages);
 }
 
 void Member::cancel(const std::shared_ptr<Fetch>& fetch, const Client::Callback& done) {
@@ -193,7 +193,7 @@ Detached Member::serve_fetches() {
     close_waiters_.wake();
     if (next == Next::pause) {
       end_late_fetches();
-      co_await calls_.sleep(kMemberPause);
+      co_await calls_.sleep(kMemberPause * (1U << std::min(failed_reads_, kPauseDoublingsMax)));
     }
     end_fetches_if_stopped();
     check_invariants();
@@ -235,17 +235,19 @@ bool Member::accept(const Outcome& outcome) {
 Member::Next Member::handle_failure(const Outcome& outcome) {
   if (background_->client() == nullptr) return Next::proceed;         // The loop ends the fetches.
   if (outcome.reason == Reason::unknown_lease) return Next::proceed;  // Retry with a new lease.
-  if (outcome.reason == Reason::data_limit && count_max_ > 1) {
-    count_max_ = (count_max_ + 9) / 10;
+  if (is_out_of_room(outcome.reason) && count_max_ > 1) {
+    count_max_ = (std::min(count_max_, kv::kMessagesAtOnceMax) + 9) / 10;
     return Next::proceed;
   }
   const bool may_retry = is_retryable(outcome.code) || outcome.code == ErrorCode::session_expired ||
                          outcome.reason == Reason::block_read_too_much;
   // Jobs that end make room, so a worker waits at the data limit.
-  const bool waits_for_room =
-      outcome.reason == Reason::data_limit && holdings_->settings.concurrency > 0;
+  const bool waits_for_room = is_out_of_room(outcome.reason) && holdings_->settings.concurrency > 0;
   note_busy();
-  if (stage_ == Stage::running && (may_retry || waits_for_room)) {
+  // A cluster that answers so is up. It may be converting the topic, or about to be upgraded.
+  const bool is_not_ready =
+      outcome.code == ErrorCode::overloaded || outcome.reason == Reason::node_too_old;
+  if (is_not_ready || (stage_ == Stage::running && (may_retry || waits_for_room))) {
     obstacle_ = outcome.error().message;
     return Next::pause;
   }
@@ -257,6 +259,18 @@ Member::Next Member::handle_failure(const Outcome& outcome) {
   }
   for (const auto& fetch : std::deque(fetches_)) end_fetch(fetch, outcome);
   return Next::proceed;
+}
+
+// The bytes may be on a node that is down or repairs them. If they are lost, the group waits here
+// until somebody purges them. If a restore has replaced the cluster, the next take says so.
+Member::Next Member::handle_failed_read(const Error& error) {
+  if (background_->client() == nullptr || error.code == ErrorCode::unauthorized)
+    return handle_failure(Outcome::of(error));
+  note_busy();
+  obstacle_ = "its next messages cannot be read: " + error.message;
+  expects_messages_ = true;
+  ++failed_reads_;
+  return Next::pause;
 }
 
 void Member::check_invariants() const {
@@ -279,11 +293,6 @@ Async<Member::Next> Member::join() {
   if (!accept(outcome)) co_return handle_failure(outcome);
 
   const auto edited = kv::EditTopic::Edited::of(outcome.value.view());
-  if (edited.count > 0 && holdings_->settings.reviews_retention) {
-    const Result<bool> reviewed =
-        co_await review_provisional_retention(calls_, holdings_->group.topic, call_);
-    if (!reviewed) co_return handle_failure(Outcome::of(reviewed.error()));
-  }
   const bool is_worker = holdings_->settings.concurrency > 0;
   joined_at_ = is_worker ? ClusterTime(0) : edited.time;
   if (stage_ == Stage::starting) stage_ = Stage::running;
@@ -306,7 +315,7 @@ Async<Member::Next> Member::await_turn() {
   for (const auto& each : fetches_) {
     if (each->until) wait = std::min<Duration>(wait, *each->until - background_->now());
   }
-  count_max_ = kv::kMessagesAtOnceMax;
+  count_max_ = kv::kBatchMessagesMax;
   const std::uint64_t replaced_before = replaced_polls_;
   activity_ = Activity::polling;
   const auto reply = co_await calls_.turn(holdings_->group.prefix, seen_, wait, call_);
@@ -386,19 +395,49 @@ Async<Member::Next> Member::take(LeaseId lease) {
   if (outcome.outcome_unknown || outcome.reason == Reason::unknown_lease) holdings_->retire();
   if (!accept(outcome)) co_return handle_failure(outcome);
 
-  const auto taken = kv::Take::Taken::of(outcome.value.view());
+  kv::Take::Taken taken = kv::Take::Taken::of(outcome.value.view());
   expects_messages_ = taken.has_more;
-  obstacle_.reset();
   // If the lease was lost or retired meanwhile, its end gives these messages back.
   if (holdings_->lease() != lease) co_return Next::pause;
-  if (taken.messages.empty()) {
-    if (taken.is_held_back) co_return Next::pause;
-    end_late_fetches();
-    co_return Next::proceed;
+  if (!taken.given.empty()) {
+    const Next next = co_await receive(lease, std::move(taken), outcome);
+    co_return next;
   }
+  obstacle_.reset();
+  failed_reads_ = 0;
+  if (taken.is_held_back) co_return Next::pause;
+  // With `has_more`, the take has only prepared the messages for the next one.
+  if (!taken.has_more) end_late_fetches();
+  co_return Next::proceed;
+}
+
+// Gets the bytes of the messages that a take has given, and delivers them.
+Async<Member::Next> Member::receive(LeaseId lease, kv::Take::Taken taken, const Outcome& outcome) {
+  std::vector<kv::NumberRange> numbers;
+  numbers.reserve(taken.given.size());
+  for (const kv::Take::Given& each : taken.given) numbers.push_back(each.numbers);
+  const std::string topic(kv::topic_of(holdings_->group.prefix));
+  const SharedBytes page = outcome.value.slice(outcome.value.size() - taken.page.size());
+  holdings_->is_taking = true;
+  Result<LoadedMessages> loaded =
+      co_await read_kept_messages(calls_, topic, std::move(numbers), page, call_);
+  holdings_->is_taking = false;
+  if (background_->client() == nullptr || holdings_->lease() != lease) co_return Next::pause;
+
   joined_at_ = ClusterTime(0);
   note_busy();
-  deliver(holdings_->add(taken, outcome.revision));
+  Holdings::Added added = holdings_->add(std::move(taken), outcome.revision,
+                                         loaded ? std::move(*loaded) : LoadedMessages());
+  if (!loaded) {
+    holdings_->settle(added.missing, {Verdict::Kind::unseen}, ignore_outcome);
+    co_return handle_failed_read(loaded.error());
+  }
+  answered_at_ = background_->now();
+  obstacle_.reset();
+  failed_reads_ = 0;
+  // The topic has dropped these since the take, so nothing is left to do for them.
+  if (!added.missing.empty()) holdings_->settle(added.missing, {.is_final = true}, ignore_outcome);
+  deliver(std::move(added.loaded));
   co_return Next::proceed;
 }
 
@@ -411,7 +450,7 @@ void Member::deliver(Messages messages) {
     const auto rest =
         messages.begin() + static_cast<std::ptrdiff_t>(std::min(fetch.count, messages.size()));
     if (fetch.goal == Fetch::Goal::messages) messages.front()->see();
-    fetch.messages.assign(messages.begin(), rest);
+    fetch.messages.assign(std::move_iterator(messages.begin()), std::move_iterator(rest));
     messages.erase(messages.begin(), rest);
     end_fetch(fetches_.front(), {});
   }

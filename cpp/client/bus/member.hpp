@@ -3,11 +3,13 @@
 // serve_fetches() is its loop. The member joins the group once. It then waits for its turn at a
 // node, with a long poll that writes nothing. When the node says that a message is ready, the
 // member gets a lease if it has none, and takes messages with one command. It takes again for as
-// long as the cluster has more.
+// long as the cluster has more. The result of a take has only numbers. The node that answers adds
+// the bytes that it has in memory, and the member reads the others before it delivers any.
 //
 // Once it has joined, a member outlasts outages: it pauses and tries again, and its fetches keep
-// waiting. The messages that it has taken belong to its Holdings. holdings.hpp explains what
-// happens to them when the connection is lost.
+// waiting. It waits in the same way for cluster version 6, and for the conversion of its topic. The
+// messages that it has taken belong to its Holdings. holdings.hpp explains what happens to them
+// when the connection is lost.
 #pragma once
 
 #include <deque>
@@ -24,7 +26,7 @@ struct Fetch {
   enum class Goal : std::uint8_t {
     messages,
     readiness,  // Ends when a take would probably find a message, and takes nothing.
-    one_take,   // Ends after one try, even without a message. No message counts as seen.
+    one_take,  // Ends after one take that gives a message or finds none. No message counts as seen.
   };
 
   std::size_t count = 0;  // With 0, the fetch ends as soon as the member has joined.
@@ -109,11 +111,13 @@ class Member : public std::enable_shared_from_this<Member> {
   Async<Next> confirm_idleness();
   Async<Next> grant_lease();
   Async<Next> take(LeaseId lease);
+  Async<Next> receive(LeaseId lease, kv::Take::Taken taken, const Outcome& outcome);
 
   [[nodiscard]] std::string encode_take(LeaseId lease) const;
   // Notes the answer to a command. Returns whether it has succeeded, and the client is still open.
   [[nodiscard]] bool accept(const Outcome& outcome);
   [[nodiscard]] Next handle_failure(const Outcome& outcome);
+  [[nodiscard]] Next handle_failed_read(const Error& error);
 
   [[nodiscard]] bool has_waited_enough() const;
   void count_idle_time(Clock::time_point sent, Duration wait);
@@ -151,7 +155,8 @@ class Member : public std::enable_shared_from_this<Member> {
   Clock::time_point busy_at_;
   Duration idle_time_{};        // time that answered polls have waited since `busy_at_`
   bool is_group_done_ = false;  // as the cluster said at the end of that time
-  std::size_t count_max_ = kv::kMessagesAtOnceMax;  // A take asks for fewer at the data limit.
+  std::size_t count_max_ = kv::kBatchMessagesMax;  // A take asks for fewer at the data limit.
+  unsigned failed_reads_ = 0;  // of the bytes of the last takes in a row; each doubles the pause
 };
 
 }  // namespace paxledger::client

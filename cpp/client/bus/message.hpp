@@ -1,7 +1,10 @@
 // A message that a member of a consumer group holds. holdings.hpp describes its life.
 #pragma once
 
+#include <list>
+
 #include "client/bus/topics.hpp"
+#include "core/kv/runs/message_page.hpp"
 
 namespace paxledger::client {
 
@@ -27,12 +30,32 @@ inline constexpr std::size_t kReplyBytesMax = kv::kValueBytesMax - (std::size_t{
 
 class Holdings;
 
-// Thread-safe.
+// What the messages of one take share. It never changes.
+struct Handout {
+  std::shared_ptr<Holdings> holdings;
+  Revision token;  // the revision of the take
+  LeaseId lease;
+  std::vector<kv::Take::Given> given;
+  std::vector<SharedBytes> owners;  // The values point into these.
+};
+
+// Thread-safe. A batch has thousands, so making one allocates nothing else, and copies no bytes.
 class Message final : public Hold {
  public:
-  Message(Client& client, std::shared_ptr<Holdings> holdings)
-      : Hold(client), holdings_(std::move(holdings)) {}
+  // `given` and the value belong to the handout.
+  Message(Client& client, std::shared_ptr<const Handout> handout, const kv::Take::Given& given,
+          const kv::PagedMessage& content);
 
+  // These take no lock, and their results never change.
+  [[nodiscard]] Revision number() const { return number_; }
+  [[nodiscard]] std::string_view value() const { return value_; }
+  [[nodiscard]] std::uint64_t attempt() const { return given_.attempt; }
+  // Returns the Unix time of the publish, or 0 if it is unknown.
+  [[nodiscard]] std::uint64_t time_ms() const { return time_ms_; }
+  [[nodiscard]] std::string_view topic() const;
+  [[nodiscard]] recipes::Claim claim() const override;
+
+  [[nodiscard]] Guard guard() const override;
   // Notes that the program has read the message. From now on, giving it back uses up an attempt.
   void see() { is_seen_ = true; }
   // Restarts the visibility timeout. 0 stands for `ack_within_ms`. Errors: Reason::lock_lost.
@@ -50,9 +73,10 @@ class Message final : public Hold {
   // that. Errors: too_large (without a reason, for that case), and those of settle().
   void reply(std::string_view value, Client::Callback done);
   void release(Client::Callback done) override { settle({Verdict::Kind::failed}, std::move(done)); }
-  // Returns the steps that acknowledge the message within a transaction. That transaction fails
+  [[nodiscard]] bool needs_release() const override;
+  // Returns what acknowledges the message within a transaction. That transaction fails
   // unless the cluster still has the message as held by this member.
-  [[nodiscard]] Attempt::Part acknowledgement();
+  [[nodiscard]] Acknowledgement acknowledgement();
 
  private:
   friend Holdings;
@@ -62,15 +86,32 @@ class Message final : public Hold {
     settling,  // The message has a final verdict, which no node has confirmed yet.
     finished,  // The message has ended, and there is nothing to tell the cluster.
   };
+  // A final verdict, as the cluster gets it.
+  struct PendingVerdict {
+    Verdict::Kind kind = Verdict::Kind::done;
+    std::uint64_t delay_ms = 0;
+    std::string error;  // a JSON string
+  };
+
   [[nodiscard]] State state() const;
+  // Returns the pending verdict, or else an acknowledgement.
+  [[nodiscard]] kv::Settlement settlement() const;
   // Returns whether settling it with this verdict needs a request. If not, it counts as lost.
   [[nodiscard]] bool can_settle_as(Verdict::Kind kind) const;
   void give_back_after(Duration delay);
   void on_acknowledged();
   void on_ended() override;
 
-  const std::shared_ptr<Holdings> holdings_;
-  std::uint64_t serial_ = 0;  // A member numbers its messages in the order in which it takes them.
+  const std::shared_ptr<const Handout> handout_;
+  Holdings& holdings_;
+  const kv::Take::Given& given_;
+  const Revision number_;
+  const std::string_view value_;
+  const std::uint64_t time_ms_;
+
+  // Its place in the list of its lease, while it is there.
+  std::optional<std::list<std::shared_ptr<Message>>::iterator> place_;
+  std::atomic<bool> has_ended_ = false;  // for guards, which take no lock
   std::atomic<bool> is_seen_ = false;
   bool has_timed_out_ = false;  // The visibility timeout has ended it.
   bool is_settled_by_program_ = false;
@@ -78,9 +119,9 @@ class Message final : public Hold {
   bool has_warned_of_doubt_ = false;
   bool has_warned_of_verdict_ = false;
   std::optional<Clock::time_point> ack_deadline_;
-  std::string pending_verdict_;       // While it is settling, this is its encoded kv::Settlement.
-  std::optional<SharedBytes> reply_;  // The verdict `done` stores this.
-  Clock::time_point resend_at_;       // A reply that found no room is not sent again before this.
+  std::optional<PendingVerdict> pending_verdict_;  // while it is settling
+  std::optional<SharedBytes> reply_;               // The verdict `done` stores this.
+  Clock::time_point resend_at_;  // A reply that found no room is not sent again before this.
   int verdicts_under_way_ = 0;
 };
 using Messages = std::vector<std::shared_ptr<Message>>;

@@ -87,14 +87,18 @@ void Replies::begin(Ticket ticket, Revision request) {
   const auto found = waits_.find(ticket);
   if (found == waits_.end()) return;
   Wait& wait = found->second;
-  wait.request = wait.seen_through = request;
+  wait.request = wait.begins_after = request;
   wait.check_pause = kFirstCheckAfter;
-  wait.check_at = background_->now() + wait.check_pause;
+  schedule_check(ticket, wait, background_->now());
   by_request_.emplace(request, ticket);
-  const bool is_cut = poll_ && poll_->is_cut;
-  wait.is_covered = poll_ && !is_cut && poll_->after <= request && poll_->first <= request &&
-                    request <= poll_->last;
-  if (!wait.is_covered && !is_cut) watch();
+  if (wait.until) by_deadline_.emplace(*wait.until, ticket);
+  if (poll_ && poll_->takes_more && poll_->after <= request && poll_->first <= request &&
+      request <= poll_->last) {
+    wait.first_poll = poll_->serial;
+  } else {
+    uncovered_.insert(ticket);
+    if (!poll_ || poll_->takes_more) watch();
+  }
   if (!is_timer_running_) run_timer();
 }
 
@@ -103,7 +107,14 @@ void Replies::end(Ticket ticket, Answer answer) {
   if (!wait) return;
   answer.request = wait.mapped().request;
   by_request_.erase({answer.request, ticket});
-  if (by_request_.empty()) poll_.reset();
+  by_deadline_.erase({wait.mapped().until.value_or(kNever), ticket});
+  by_check_.erase({wait.mapped().check_at, ticket});
+  ending_.erase(ticket);
+  uncovered_.erase(ticket);
+  if (by_request_.empty()) {
+    poll_.reset();
+    progress_.clear();
+  }
   wait.mapped().done(std::move(answer));
 }
 
@@ -111,10 +122,29 @@ void Replies::end(Ticket ticket, Answer answer) {
 void Replies::end_through(Revision revision, const Error& error) {
   for (const auto& [request, ticket] : std::set(by_request_)) {
     const auto wait = waits_.find(ticket);
-    if (wait != waits_.end() && wait->second.seen_through <= revision) {
+    if (wait != waits_.end() && seen_through(wait->second) <= revision) {
       end(ticket, answer_with_error(error));
     }
   }
+  uncover_all();
+}
+
+Revision Replies::seen_through(const Wait& wait) const {
+  const auto passed = progress_.lower_bound(wait.first_poll);
+  if (wait.first_poll == 0 || passed == progress_.end()) return wait.begins_after;
+  return std::max(wait.begins_after, passed->second);
+}
+
+// Makes the next poll begin exactly where the slowest wait is. Only failed polls need this.
+void Replies::uncover_all() {
+  for (const auto& [request, ticket] : by_request_) {
+    Wait& wait = waits_.at(ticket);
+    wait.begins_after = seen_through(wait);
+    wait.first_poll = 0;
+    uncovered_.insert(ticket);
+  }
+  progress_.clear();
+  if (poll_) poll_->after = kLastRequest;
 }
 
 // --- the watch ----------------------------------------------------------------------------------
@@ -123,12 +153,14 @@ Replies::Poll Replies::plan_poll() {
   const Revision first = by_request_.begin()->first;
   // A single wait watches only its own key, and so gets none of the replies to other requesters.
   const Revision last = by_request_.rbegin()->first == first ? first : kLastRequest;
-  Poll poll{++polls_, kLastRequest, first, last};
-  for (auto& [ticket, wait] : waits_) {
-    if (wait.request == Revision(0)) continue;
-    wait.is_covered = true;
-    poll.after = std::min(poll.after, wait.seen_through);
-    poll.is_urgent = poll.is_urgent || wait.is_ending;
+  // No covered wait is behind the last poll, and none is behind its own request.
+  Revision after = kLastRequest;
+  if (poll_ && uncovered_.size() < by_request_.size()) after = std::max(poll_->after, first);
+  Poll poll{++polls_, after, first, last, true, !ending_.empty()};
+  for (const Ticket ticket : std::exchange(uncovered_, {})) {
+    Wait& wait = waits_.at(ticket);
+    wait.first_poll = poll.serial;
+    poll.after = std::min(poll.after, wait.begins_after);
   }
   return poll;
 }
@@ -151,7 +183,7 @@ Detached Replies::watch() {
     if (!still_counts()) co_return;
 
     if (reply && !reply->page.next.key.empty()) cut = reply->page.next;
-    poll_->is_cut = cut.has_value();
+    poll_->takes_more = false;
     Result<void> handled = reply ? accept(reply->page) : Result<void>(reply.error());
     if (!handled && handled.error().code == ErrorCode::pruned) {
       const Error cause = handled.error();
@@ -182,17 +214,20 @@ Result<void> Replies::accept(const kv::ChangePage& page) {
     const Revision request = kv::number_in(key);
     for (auto each = by_request_.lower_bound({request, 0});
          each != by_request_.end() && each->first == request; ++each) {
-      if (!waits_.at(each->second).is_covered) continue;
+      if (waits_.at(each->second).first_poll == 0) continue;
       const SharedBytes value = SharedBytes::copy_of(change.entry.value);
       ended.emplace_back(each->second, Answer{.value = value, .is_taken = true});
     }
   }
-  for (auto& [ticket, wait] : waits_) {
-    if (!wait.is_covered) continue;
-    wait.seen_through = std::max(wait.seen_through, Revision(page.next.revision.value() - 1));
-    if (wait.is_ending && wait.seen_through >= wait.state->revision) {
-      ended.emplace_back(ticket, answer_without_reply(wait));
-    }
+  const Revision through = std::max(poll_->after, kv::number_before(page.next.revision));
+  while (!progress_.empty() && progress_.rbegin()->second <= through)
+    progress_.erase(std::prev(progress_.end()));
+  progress_.emplace(poll_->serial, through);
+  poll_->after = through;
+  for (const Ticket ticket : ending_) {
+    const Wait& wait = waits_.at(ticket);
+    if (seen_through(wait) >= wait.state->revision)
+      ended.emplace_back(ticket, answer_without_reply(ticket));
   }
   for (auto& [ticket, answer] : ended) end(ticket, std::move(answer));  // The first one counts.
   return {};
@@ -200,13 +235,17 @@ Result<void> Replies::accept(const kv::ChangePage& page) {
 
 // The reply may be younger than the start of the history, or may still come.
 Async<Result<void>> Replies::skip_gap(Revision after, const Error& cause) {
+  const std::uint64_t serial = poll_->serial;
   CallOptions call = call_;
   CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, after, call));
   if (history.revision <= after) co_return cause;
   call_ = call;
+  if (!poll_ || poll_->serial != serial)
+    co_return Result<void>();  // Its successor sees the gap too.
+  uncover_all();
   for (auto& [ticket, wait] : waits_) {
-    if (wait.request == Revision(0) || wait.seen_through >= history.revision) continue;
-    wait.seen_through = history.revision;
+    if (wait.request == Revision(0) || wait.begins_after >= history.revision) continue;
+    wait.begins_after = history.revision;
     wait.has_gap = true;
   }
   co_return Result<void>();
@@ -220,14 +259,15 @@ bool Replies::can_get_reply(const Wait& wait) const {
   return wait.state->is_kept && !wait.state->error && group_.empty() && !wait.has_gap;
 }
 
-Answer Replies::answer_without_reply(const Wait& wait) const {
+Answer Replies::answer_without_reply(Ticket ticket) const {
   using enum Answer::Kind;
+  const Wait& wait = waits_.at(ticket);
   const std::string request =
       "request " + std::to_string(wait.request.value()) + " of " + in_quotes(topic_);
   const auto with = [](Answer::Kind kind, ErrorCode code, const std::string& text) {
     return Answer{.kind = kind, .outcome = Outcome::of({code, text})};
   };
-  const bool is_known = wait.is_ending && wait.seen_through >= wait.state->revision;
+  const bool is_known = ending_.contains(ticket) && seen_through(wait) >= wait.state->revision;
   Answer answer;
   if (!is_known) {
     answer = with(timed_out, ErrorCode::timeout,
@@ -253,34 +293,39 @@ Answer Replies::answer_without_reply(const Wait& wait) const {
   return answer;
 }
 
-Detached Replies::run_timer() {
+void Replies::schedule_check(Ticket ticket, Wait& wait, Clock::time_point from) {
+  by_check_.erase({wait.check_at, ticket});
+  wait.check_at = std::min(from + wait.check_pause, wait.until.value_or(kNever));
+  by_check_.emplace(wait.check_at, ticket);
+}
+
+// The waits whose time is up come first.
+std::vector<Replies::Ticket> Replies::due_checks(Clock::time_point now) const {
   constexpr std::size_t kCheckedAtOnce = 256;
+  std::vector<Ticket> tickets;
+  for (const auto& [until, ticket] : by_deadline_) {
+    if (until > now || tickets.size() == kCheckedAtOnce) break;
+    if (!ending_.contains(ticket)) tickets.push_back(ticket);
+  }
+  for (const auto& [check_at, ticket] : by_check_) {
+    if (check_at > now || tickets.size() == kCheckedAtOnce) break;
+    if (waits_.at(ticket).until.value_or(kNever) > now) tickets.push_back(ticket);
+  }
+  return tickets;
+}
+
+Detached Replies::run_timer() {
   const auto self = shared_from_this();
   is_timer_running_ = true;
   while (!by_request_.empty() && background_->client() != nullptr) {
     co_await calls_.sleep(kRepliesTick);
     const Clock::time_point now = background_->now();
-    std::vector<std::pair<Ticket, Answer>> overdue;
-    std::vector<std::pair<Clock::time_point, Ticket>> due;
-    for (const auto& [ticket, wait] : waits_) {
-      if (wait.request == Revision(0)) continue;
-      const Clock::time_point until = wait.until.value_or(kNever);
-      if (until <= now - kReplyGrace) {
-        overdue.emplace_back(ticket, answer_without_reply(wait));
-      } else if (!wait.is_ending && std::min(wait.check_at, until) <= now) {
-        // A wait whose time is up comes first.
-        due.emplace_back(until <= now ? Clock::time_point::min() : wait.check_at, ticket);
-      }
+    while (!by_deadline_.empty() && by_deadline_.begin()->first <= now - kReplyGrace) {
+      const Ticket overdue = by_deadline_.begin()->second;
+      end(overdue, answer_without_reply(overdue));
     }
-    if (!is_checking_ && !due.empty()) {
-      std::ranges::sort(due);
-      due.resize(std::min(due.size(), kCheckedAtOnce));
-      std::vector<Ticket> tickets;
-      tickets.reserve(due.size());
-      for (const auto& [time, ticket] : due) tickets.push_back(ticket);
-      check(std::move(tickets));
-    }
-    for (auto& [ticket, answer] : overdue) end(ticket, std::move(answer));
+    if (is_checking_) continue;
+    if (std::vector<Ticket> due = due_checks(now); !due.empty()) check(std::move(due));
   }
   is_timer_running_ = false;
 }
@@ -293,7 +338,7 @@ Detached Replies::check(std::vector<Ticket> tickets) {
     Wait& wait = waits_.at(ticket);
     numbers.push_back(wait.request);
     wait.check_pause = std::min(2 * wait.check_pause, kCheckPauseMax);
-    wait.check_at = sent + wait.check_pause;
+    schedule_check(ticket, wait, sent);
   }
   const CallOptions call = call_;
   is_checking_ = true;
@@ -308,8 +353,10 @@ Detached Replies::check(std::vector<Ticket> tickets) {
     if (found == waits_.end()) continue;
     Wait& wait = found->second;
     wait.state = (*states)[i];
-    wait.is_ending = !can_get_reply(wait) || wait.until.value_or(kNever) <= sent;
-    has_ending = has_ending || wait.is_ending;
+    if (can_get_reply(wait) && wait.until.value_or(kNever) > sent) continue;
+    by_check_.erase({wait.check_at, tickets[i]});
+    ending_.insert(tickets[i]);
+    has_ending = true;
   }
   if (has_ending) watch();  // Invariant 2.
 }

@@ -8,6 +8,9 @@
 // A request may also end without a reply: as a dead letter, or by a purge. A watch of that would
 // bring all traffic of the topic. So a wait that lasts reads the state of its request instead,
 // after 50 ms, and then at growing intervals of up to a second.
+//
+// A front may have tens of thousands of waits. So neither a page of the watch nor a tick of the
+// timer walks through all of them.
 #pragma once
 
 #include <map>
@@ -45,7 +48,7 @@ struct Answer {
 //
 // Invariants:
 //  1. One poll counts at a time. It covers the keys of all waits, each from where that has come.
-//     Only a wait that begins within a cut revision is left for the next poll.
+//     Only a wait that begins when that poll takes no more is left for the next one.
 //  2. A wait ends as `failed` or `dropped` only after the watch has passed the state that shows so.
 class Replies : public std::enable_shared_from_this<Replies> {
  public:
@@ -67,15 +70,16 @@ class Replies : public std::enable_shared_from_this<Replies> {
 
  private:
   struct Wait {
-    Revision request;         // 0 while it is being published
-    Revision seen_through;    // The request has no reply up to this revision,
-    bool has_gap = false;     // except perhaps in history that is pruned
-    bool is_covered = false;  // by the poll that counts
+    Revision request;  // 0 while it is being published
+    // The request has no reply up to this revision, nor up to seen_through(), except perhaps in
+    // history that is pruned.
+    Revision begins_after;
+    bool has_gap = false;
+    std::uint64_t first_poll = 0;  // the serial of the first poll that has covered it, or 0
     std::optional<Clock::time_point> until;
-    Clock::time_point check_at;
+    Clock::time_point check_at;  // not after `until`
     Duration check_pause{};
     std::optional<RequestState> state;  // what the last check has read
-    bool is_ending = false;             // Once the watch has passed `state`, the wait ends with it.
     Callback done;
   };
   // What the poll that counts has asked for.
@@ -84,7 +88,8 @@ class Replies : public std::enable_shared_from_this<Replies> {
     Revision after;
     Revision first;
     Revision last;
-    bool is_cut = false;     // The last page ended within a revision; the poll asks for the rest.
+    // False once it is answered, and while it asks for the rest of a revision that a page has cut.
+    bool takes_more = true;
     bool is_urgent = false;  // A wait is ending, so the node must answer at once.
   };
 
@@ -92,6 +97,8 @@ class Replies : public std::enable_shared_from_this<Replies> {
   void begin(Ticket ticket, Revision request);
   void end(Ticket ticket, Answer answer);
   void end_through(Revision revision, const Error& error);
+  [[nodiscard]] Revision seen_through(const Wait& wait) const;
+  void uncover_all();
 
   Detached watch();
   [[nodiscard]] Poll plan_poll();
@@ -99,7 +106,9 @@ class Replies : public std::enable_shared_from_this<Replies> {
   Async<Result<void>> skip_gap(Revision after, const Error& cause);
 
   [[nodiscard]] bool can_get_reply(const Wait& wait) const;
-  [[nodiscard]] Answer answer_without_reply(const Wait& wait) const;
+  [[nodiscard]] Answer answer_without_reply(Ticket ticket) const;
+  void schedule_check(Ticket ticket, Wait& wait, Clock::time_point from);
+  [[nodiscard]] std::vector<Ticket> due_checks(Clock::time_point now) const;
   Detached run_timer();
   Detached check(std::vector<Ticket> tickets);
 
@@ -112,7 +121,16 @@ class Replies : public std::enable_shared_from_this<Replies> {
   CallOptions call_ = CallOptions().tied();
   Ticket last_ticket_ = 0;
   std::map<Ticket, Wait> waits_;
-  std::set<std::pair<Revision, Ticket>> by_request_;  // the waits that have their number
+  // These have only waits that have their number.
+  std::set<std::pair<Revision, Ticket>> by_request_;
+  std::set<std::pair<Clock::time_point, Ticket>> by_deadline_;
+  std::set<std::pair<Clock::time_point, Ticket>> by_check_;  // all that are not ending
+  std::set<Ticket> ending_;     // Once the watch has passed their `state`, they end with it.
+  std::set<Ticket> uncovered_;  // They have no `first_poll`.
+
+  // How far the polls have come, by their serials. A later poll may have begun further back, for a
+  // new wait. So the revisions fall, and a wait has come to the first from its `first_poll` on.
+  std::map<std::uint64_t, Revision> progress_;
   std::optional<Poll> poll_;
   std::uint64_t polls_ = 0;
   bool is_timer_running_ = false;

@@ -83,7 +83,7 @@ class HandlerThreads {
       if (!handler.message || handler.is_reported || !handler.message->is_past_deadline()) continue;
       handler.is_reported = true;
       warnings.push_back("the handler of message " +
-                         std::to_string(handler.message->claim().message.value()) +
+                         std::to_string(handler.message->number().value()) +
                          " has exceeded its time limit");
     }
     return warnings;
@@ -155,7 +155,8 @@ class HandlerThreads {
 }  // namespace
 
 Result<void> work(Member& member, const Work& work) {
-  RETURN_IF_ERROR(member.fetch(0, std::nullopt));
+  // If joining takes longer, the threads wait for it, so that this one can report and stop.
+  RETURN_IF_ERROR(member.fetch(0, std::chrono::seconds(1)));
   constexpr auto kPause = std::chrono::milliseconds(20);
   HandlerThreads threads(member, work);
   ObstacleLog obstacles;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/coordination/locks.hpp"
 #include "client/coordination/watch.hpp"
 
 namespace paxledger::client {
@@ -66,8 +67,8 @@ void Hold::run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> 
   if (wait_until_) enforce_max_wait();
 }
 
-void Hold::adopt(recipes::Claim claim) {
-  claim_ = std::move(claim);
+void Hold::adopt(LeaseId lease) {
+  claim_.lease = lease;
   stage_ = Stage::held;
   lease_state_ = LeaseState::shared;
   check_invariants();
@@ -77,7 +78,7 @@ void Hold::watch_adopted() {
   if (!shares_lease() || stage_ != Stage::held || watches_adopted_key_) return;
   watches_adopted_key_ = true;
   call_ = call_.tied();
-  watch_own_key(claim_.token, Duration::zero());
+  watch_own_key(claim().token, Duration::zero());
 }
 
 // Gives up what the last round has claimed, and restarts the recipe.
@@ -214,17 +215,18 @@ Detached Hold::watch_own_key(Revision after, Duration delay) {
   const auto self = shared_from_this();
   if (delay > Duration::zero()) co_await calls_.sleep(delay);
   while (stage_ == Stage::held) {
-    const kv::KeyRange key = kv::KeyRange::of_key(claim_.key);
+    const recipes::Claim own = claim();
+    const kv::KeyRange key = kv::KeyRange::of_key(own.key);
     co_await await_change(round_, key, after);
     if (stage_ == Stage::ended || end_if_closed_or_late()) co_return;
 
-    const std::string guard = kv::TransactionWriter().when(claim_.guard()).encode();
+    const std::string guard = kv::TransactionWriter().when(own.guard()).encode();
     const Outcome outcome = co_await calls_.commit(guard, call_);
     if (stage_ == Stage::ended || end_if_closed_or_late()) co_return;
     if (outcome.code == ErrorCode::pruned) co_return end("its cluster was replaced", {});
     const bool is_gone = outcome.ok() && !kv::choices_of(outcome.value.view()).empty();
     if (is_gone) co_return end("it has expired, or was revoked or deleted", {});
-    after = outcome.ok() ? outcome.revision : claim_.token;
+    after = outcome.ok() ? outcome.revision : own.token;
     co_await calls_.sleep(kHoldRetryPause);
   }
 }
@@ -272,7 +274,7 @@ void Hold::answer_caller(Outcome outcome) {
   if (done) done(std::move(outcome));
 }
 
-void Hold::end(const std::string& reason, Outcome outcome) {
+void Hold::end(std::string_view reason, Outcome outcome) {
   if (stage_ != Stage::ended) {
     stage_ = Stage::ended;
     ending_ = reason;
@@ -318,6 +320,10 @@ void Hold::forget() {
 recipes::Claim Hold::claim() const {
   const auto held = background_->lock();
   return claim_;
+}
+
+Guard Hold::guard() const {
+  return guard_of(claim());
 }
 
 LeaseId Hold::lease() const {

@@ -19,6 +19,7 @@
 #include <optional>
 #include <string>
 
+#include "client/keys/writes.hpp"
 #include "client/transport/async_calls.hpp"
 #include "client/transport/background.hpp"
 #include "core/recipes/recipe.hpp"
@@ -54,12 +55,16 @@ class Hold : public std::enable_shared_from_this<Hold> {
   // Ends the hold, or the wait for it, and revokes the lease. If no node answers, `done` gets the
   // error, and the client keeps trying in the background. It may be called again.
   virtual void release(Client::Callback done);
-  // Ends the hold without a request, because a command of the caller has deleted its adopted key.
+  // Returns whether release() has anything to do.
+  [[nodiscard]] virtual bool needs_release() const { return true; }
+  // Ends an adopted hold without a request, because a command of the caller has settled it.
   void forget();
 
   [[nodiscard]] Host& host() const { return background_->host(); }
-  [[nodiscard]] recipes::Claim claim() const;
-  // Returns the lease of that claim, without a copy of a message's value.
+  [[nodiscard]] virtual recipes::Claim claim() const;
+  // Returns a guard that lets a write pass only while the lock or the message is held.
+  [[nodiscard]] virtual Guard guard() const;
+  // Returns the lease of the claim, without making its key.
   [[nodiscard]] LeaseId lease() const;
   // Returns how long it is certain to last, unless somebody revokes it; zero once it has ended.
   [[nodiscard]] Duration left() const;
@@ -76,12 +81,13 @@ class Hold : public std::enable_shared_from_this<Hold> {
   enum class Stage : std::uint8_t { unused, waiting, held, ended };
 
   // Replaces run() for a key that already exists, under a lease that somebody else renews and ends.
-  void adopt(recipes::Claim claim);
+  // The subclass overrides claim(), which must name that key.
+  void adopt(LeaseId lease);
   // From now on, the hold ends if the adopted key is deleted.
   void watch_adopted();
   [[nodiscard]] bool shares_lease() const { return lease_state_ == LeaseState::shared; }
   // A caller that still waits gets `outcome`.
-  void end(const std::string& reason, Outcome outcome);
+  void end(std::string_view reason, Outcome outcome);
   virtual void on_ended() {}
 
   const std::shared_ptr<Background> background_;

@@ -64,13 +64,21 @@ WatchQuery leaders_of(std::string_view name) {
 Guard guard_of(const recipes::Claim& claim) {
   const std::string name = in_quotes(claim.key.substr(0, claim.key.find('#')));
   const std::string lost =
-      claim.open_key.empty()
+      claim.message == Revision(0)
           ? "the lock " + name + " is lost"
           : "the message of " + name +
                 " is no longer this member's: it was acknowledged, it expired, or it was released, "
                 "as when its subscription is closed or dropped";
   Error error{ErrorCode::compare_failed, lost + "; nothing was written", Reason::lock_lost};
-  return {claim.key, claim.token, claim.lease, std::move(error)};
+  Guard guard{claim.key, claim.token, claim.lease, std::move(error)};
+  if (claim.message == Revision(0)) return guard;
+
+  // A message that fails leaves its range for one of these keys, and the holder may stay.
+  const kv::GroupKeys group = kv::GroupKeys::of(claim.key);
+  if (!claim.key.starts_with(group.holder_prefix())) return guard;
+  for (const auto& prefix : {group.open_prefix(), group.delayed_prefix(), group.dead_prefix()})
+    guard.absent_keys.push_back(kv::with_number(prefix, claim.message));
+  return guard;
 }
 
 std::optional<Guard> guard_of_key(const std::string& key) {

@@ -27,6 +27,7 @@ void read_leader(Client& client, std::string_view name, const CallOptions& call,
 [[nodiscard]] WatchQuery leaders_of(std::string_view name);
 
 // Returns a guard (a fencing token) that lets a write pass only while the lock or message is held.
+// Prefer Hold::guard(), which also knows whether the program has settled a message.
 [[nodiscard]] Guard guard_of(const recipes::Claim& claim);
 // Returns the guard for the key of a lock, or nothing if the key belongs to no lock.
 [[nodiscard]] std::optional<Guard> guard_of_key(const std::string& key);

@@ -154,7 +154,7 @@ bool Attempt::has_room(std::size_t bytes) {
   constexpr std::size_t kBufferedBytesMax = 8 * kv::kValueBytesMax;
   if (is_oversized_) return false;
   if (buffered_bytes_ + bytes > kBufferedBytesMax) {
-    buffered_bytes_ = publications_.size();
+    buffered_bytes_ = 0;
     for (const auto& [key, put] : written_)
       buffered_bytes_ += key.size() + (put ? put->value.size() : 0);
     for (const kv::KeyRange& range : removed_)
@@ -206,12 +206,19 @@ Result<void> Attempt::increment(const std::string& key, std::int64_t amount, std
 
 void Attempt::publish(const kv::Publication& message) {
   const std::lock_guard lock(mutex_);
-  if (has_room(message.value.size() + message.id.size())) message.append_to(publications_);
+  messages_.publish(message);
 }
 
-void Attempt::include(const Part& part) {
+void Attempt::include(Acknowledgement acknowledgement) {
   const std::lock_guard lock(mutex_);
-  parts_.emplace(part.guard.key + std::to_string(part.guard.token.value()), part);
+  messages_.acknowledge(std::move(acknowledgement));
+}
+
+std::shared_ptr<Attempt> Attempt::next() {
+  auto next = std::make_shared<Attempt>(guards_, until_, CallOptions{call_.deadline}, number_ + 1);
+  const std::lock_guard lock(mutex_);
+  next->messages_ = messages_.for_next_run();
+  return next;
 }
 
 std::string Attempt::encode() const {
@@ -242,25 +249,15 @@ std::string Attempt::encode() const {
                  .ttl_ms = addition.ttl_ms,
                  .increments = true});
   }
-  for (const auto& [name, part] : parts_) {
-    kv::for_each_step(part.transaction, {}, [&](const kv::Step& step) { writer.then(step); });
-  }
   return writer.encode();
 }
 
 std::optional<Attempt::Commit> Attempt::prepare_commit() {
   const std::lock_guard lock(mutex_);
-  Commit prepared{
-      .terms = {.guards = guards_, .publications = publications_, .deletions = deletions_}};
-  for (const auto& [name, part] : parts_) {
-    prepared.terms.guards.push_back(part.guard);
-    prepared.on_committed.push_back(part.committed);
-  }
   const bool has_writes =
-      !written_.empty() || !removed_.empty() || !added_.empty() || !publications_.empty();
-  if (!has_writes && prepared.terms.guards.empty()) return std::nullopt;
-  prepared.transaction = encode();
-  return prepared;
+      !written_.empty() || !removed_.empty() || !added_.empty() || !messages_.empty();
+  if (!has_writes && guards_.empty()) return std::nullopt;
+  return Commit{encode(), {.guards = guards_, .deletions = deletions_}, messages_};
 }
 
 void Attempt::commit(Client& client, const Client::Callback& done) {
@@ -269,24 +266,31 @@ void Attempt::commit(Client& client, const Client::Callback& done) {
 
 Async<Outcome> Attempt::commit_or_back_off(Client& client) {
   const auto self = shared_from_this();
-  if (is_oversized_) {
-    co_return Outcome::of(
-        {ErrorCode::too_large, "the transaction has more than the " +
-                                   std::to_string(kv::kValueBytesMax) +
-                                   " bytes that are allowed; nothing was written"});
-  }
+  if (is_oversized_) co_return Outcome::of(transaction_too_large());
   if (is_outdated_) co_return co_await back_off(client);
   std::optional<Commit> prepared = prepare_commit();
   if (!prepared) co_return Outcome();
+  AttemptMessages& messages = prepared->messages;
+  Result<kv::AppendWriter> appended = co_await messages.prepare(client, call_);
+  if (!appended) co_return Outcome::of(appended.error());
+  prepared->terms.messages = std::move(*appended);
   const auto send = [&](const Written& done) {
     client::commit(client, std::move(prepared->transaction), prepared->terms, call_, done);
   };
   const ReceiptOutcome end = co_await result_of<ReceiptOutcome>(send);
+  if (end.put.reason == Reason::message_not_held)
+    co_return Outcome::of(messages.explain_loss(end.put));
   if (!end.put.ok()) co_return end.put;
   const bool has_conflict = kv::choices_of(end.put.value.view()).starts_with('\0');
-  if (has_conflict) co_return co_await back_off(client);
-  for (const auto& committed : prepared->on_committed) committed();
-  co_return end.put;
+  if (!has_conflict) {
+    messages.note_committed();
+    co_return end.put;
+  }
+  {
+    const std::lock_guard lock(mutex_);
+    messages_ = std::move(messages);  // They now have their manifests, for next().
+  }
+  co_return co_await back_off(client);
 }
 
 Async<Outcome> Attempt::back_off(Client& client) const {

@@ -8,6 +8,7 @@
 #include <map>
 #include <mutex>
 
+#include "client/keys/attempt_messages.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 #include "client/keys/writes.hpp"
@@ -40,15 +41,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   [[nodiscard]] Result<void> increment(const std::string& key, std::int64_t amount,
                                        std::uint64_t ttl_ms);
   void publish(const kv::Publication& message);
-  // Further steps that are committed with the attempt, such as the acknowledgement of a message.
-  // The guard replaces the conditions of `transaction`. A second part with the same guard is
-  // ignored.
-  struct Part {
-    Guard guard;
-    std::string transaction;
-    std::function<void()> committed;
-  };
-  void include(const Part& part);
+  // Acknowledges a message with the writes. The commit fails unless it is still held.
+  void include(Acknowledgement acknowledgement);
 
   // If needs_another() of the outcome, run the function again with next(); a random pause has
   // passed by then. Errors: Reason::conflict, those of the guards and of the call.
@@ -56,9 +50,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   [[nodiscard]] static bool needs_another(const Outcome& outcome) {
     return outcome.code == ErrorCode::compare_failed && outcome.reason == Reason::none;
   }
-  [[nodiscard]] std::shared_ptr<Attempt> next() const {
-    return std::make_shared<Attempt>(guards_, until_, CallOptions{call_.deadline}, number_ + 1);
-  }
+  [[nodiscard]] std::shared_ptr<Attempt> next();
 
  private:
   struct Put {
@@ -82,7 +74,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   struct Commit {
     std::string transaction;
     WriteTerms terms;
-    std::vector<std::function<void()>> on_committed;
+    AttemptMessages messages;
   };
 
   Async<Result<Entries>> read_keys(Client& client, std::vector<std::string> keys);
@@ -127,9 +119,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   std::vector<kv::KeyRange> removed_;
   std::vector<RangeDeletion> deletions_;
   std::map<std::string, Addition> added_;  // No key of these is_own().
-  std::map<std::string, Part> parts_;
-  std::string publications_;
-  std::size_t buffered_bytes_ = 0;  // at least those of its writes and publications
+  AttemptMessages messages_;
+  std::size_t buffered_bytes_ = 0;  // at least those of its writes
   std::atomic<bool> is_oversized_ = false;
 };
 

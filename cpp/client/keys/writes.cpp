@@ -13,7 +13,11 @@ namespace {
 std::string behind_guard(const Guard& guard, std::string_view transaction) {
   using enum kv::Condition::Target;
   kv::TransactionWriter writer;
-  writer.when({.target = created, .keys = {guard.key}, .number = guard.token.value()});
+  // No key is created at the highest revision.
+  const bool has_ended = guard.has_ended && *guard.has_ended;
+  const std::uint64_t token = has_ended ? UINT64_MAX : guard.token.value();
+  writer.when({.target = created, .keys = {guard.key}, .number = token});
+  for (const std::string& key : guard.absent_keys) writer.when({.target = count, .keys = {key}});
   if (guard.lease != kNoLease) {
     writer.when({.target = lease, .keys = {guard.key}, .number = guard.lease.value()});
   }
@@ -98,14 +102,16 @@ void commit(Client& client, std::string transaction, const WriteTerms& terms,
     end.put = without_guards(std::move(end.put), guards);
     done(std::move(end));
   };
-  if (!terms.publications.empty()) {
-    return client.execute(kv::Publish{transaction + terms.publications, transaction.size()}, call,
-                          [finish](Outcome outcome) {
-                            if (outcome.ok())
-                              outcome.value = SharedBytes::copy_of(
-                                  kv::Publish::Published::of(outcome.value.view(), {}, 0).results);
-                            finish({std::move(outcome)});
-                          });
+  if (!terms.messages.empty()) {
+    invariant(!terms.verifier, "no interface offers a receipt for a transaction with messages");
+    const std::string body = terms.messages.encode(transaction);
+    return client.execute(kv::Append{body}, call, [finish](Outcome outcome) {
+      if (outcome.ok()) {
+        const auto published = kv::Append::Published::of(outcome.value.view(), {}, 0);
+        outcome.value = SharedBytes::copy_of(published.results);
+      }
+      finish({std::move(outcome)});
+    });
   }
   if (terms.verifier) {
     return put_with_receipt(terms.verifier, kv::Transaction{transaction}, terms.receipt_file, call,

@@ -1,8 +1,11 @@
 // Writes with all their options: conditions, leases, guards and receipts.
 #pragma once
 
+#include <atomic>
+
 #include "client/keys/likely_mistakes.hpp"
 #include "client/proofs/receipt.hpp"
+#include "core/kv/topics/commands.hpp"
 #include "core/kv/transactions/transaction.hpp"
 
 namespace paxledger::client {
@@ -13,14 +16,18 @@ struct Guard {
   Revision token;
   LeaseId lease;  // if set, the key must have it too: a wiped cluster repeats keys and tokens
   Error lost;     // A write fails with this if the guard does not hold.
+  // The messages of a range share their key, which stays until the last is settled. So the guard of
+  // a message also fails if one of these keys exists, or if the flag is set when the write is made.
+  std::vector<std::string> absent_keys;
+  std::shared_ptr<const std::atomic<bool>> has_ended;
 };
 
 struct WriteTerms {
   std::vector<Guard> guards;
   std::shared_ptr<Verifier> verifier;  // if set, it fetches a receipt
   std::optional<std::filesystem::path> receipt_file;
-  // commit() also publishes this list of kv::Publication. It then fetches no receipt.
-  std::string publications;
+  // commit() also acknowledges and publishes these messages. That excludes a receipt.
+  kv::AppendWriter messages;
   // commit() first checks these ranges of its transaction, which takes further requests.
   std::vector<RangeDeletion> deletions;
 };

@@ -38,8 +38,20 @@ class OwnProcess {
   }
   Object& operator*() const { return *shared(); }
   Object* operator->() const { return &**this; }
+  // Also works in a fork. Use only what never changes, and takes no lock.
+  [[nodiscard]] const Object& frozen() const { return **object_; }
+  // Shares another object, which belongs to the same process as this one.
+  template <class Other>
+  [[nodiscard]] OwnProcess<Other, refuse> sibling(std::shared_ptr<Other> other) const {
+    OwnProcess<Other, refuse> shared(std::move(other));
+    shared.generation_ = generation_;
+    return shared;
+  }
 
  private:
+  template <class, void (*)()>
+  friend class OwnProcess;
+
   unsigned generation_ = fork_generation();
   std::unique_ptr<std::shared_ptr<Object>> object_;
 };

@@ -29,10 +29,4 @@ bool is_bookkeeping(std::string_view key) {
          rest == "#topic/retention";
 }
 
-void add_acknowledgement(kv::TransactionWriter& writer, const Claim& claim) {
-  writer.when(claim.guard())
-      .then({kv::Step::Kind::remove, {claim.key}})
-      .then({kv::Step::Kind::remove, {claim.open_key}});
-}
-
 }  // namespace paxledger::recipes

@@ -20,11 +20,7 @@ struct Claim {
   std::string key;
   Revision token;  // the revision that created the key
   LeaseId lease;
-  // Only the claim of a message has the following fields.
-  std::string open_key;  // exists until it is acknowledged
-  Revision message;      // at which it was published
-  std::string value;
-  std::uint64_t attempt = 0;
+  Revision message;  // its number, if it is the claim of a message
 
   // Returns a condition that holds as long as the key is this client's.
   [[nodiscard]] kv::Condition guard() const {
@@ -73,9 +69,6 @@ class Recipe {
 
 using kv::number_in;
 using kv::numbered_keys;
-
-// Adds what acknowledges a message, on the condition that it is still held.
-void add_acknowledgement(kv::TransactionWriter& writer, const Claim& claim);
 
 // Returns whether the key belongs to a lock, a group or a retention. Clients must write such keys
 // in order to delete others.

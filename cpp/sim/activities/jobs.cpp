@@ -38,8 +38,7 @@ Async<void> prepare_topic(Program& program, const client::Topic& topic) {
 }
 
 client::MemberSettings draw_member_settings(Prng& prng, std::string_view group) {
-  client::MemberSettings settings{.ttl_ms = prng.between(kTtlMsMin, 900),
-                                  .reviews_retention = false};
+  client::MemberSettings settings{.ttl_ms = prng.between(kTtlMsMin, 900)};
   settings.keeps_in_outage = prng.chance(1, 2);
   if (group == kSingleGroup) return settings;
   if (prng.chance(1, 2)) settings.attempts_max = 3;
@@ -87,10 +86,9 @@ void check_none_in_doubt(Program& program, const client::Messages& jobs) {
 
 Async<void> work_on(Program& program, client::Message& job, std::string_view group) {
   Prng& prng = program.prng();
-  const recipes::Claim claim = job.claim();
-  const QueueCheck::Place place(group, claim.message.value());
+  const QueueCheck::Place place(group, job.number().value());
   job.see();
-  updated_check(program).delivered(place, claim.value);
+  updated_check(program).delivered(place, std::string(job.value()));
   const bool is_slow = !program.is_finishing() && prng.chance(1, 5);
   const std::uint64_t work_ms = is_slow ? prng.below(600) : 0;
   co_await keep_holding(program, job, work_ms);
@@ -196,7 +194,7 @@ Async<void> work_through_inbox(Program& program) {
 Async<void> finish_with_long_lease(Program& program, std::string_view group) {
   if (program.observations().is_topic_drained) co_return;
   program.count_excuse(Excuse::tiny_window);
-  const client::MemberSettings settings{.ttl_ms = kLongLeaseMs, .reviews_retention = false};
+  const client::MemberSettings settings{.ttl_ms = kLongLeaseMs};
   co_await work_in(program, group, settings);
 }
 

@@ -73,10 +73,10 @@ void begin_request(Program& program, client::Replies& replies,
 
 // Each attempt gives another reply, so that a second one shows.
 void handle_request(Program& program, client::Message& request) {
-  const recipes::Claim claim = request.claim();
-  const std::string attempt = claim.value + "/" + std::to_string(claim.attempt);
+  const std::string attempt =
+      std::string(request.value()) + "/" + std::to_string(request.attempt());
   request.see();
-  if (claim.message.value() % 8 == 0) {
+  if (request.number().value() % 8 == 0) {
     return request.settle({.kind = client::Verdict::Kind::failed, .error = "no " + attempt},
                           client::ignore_outcome);
   }
@@ -128,8 +128,7 @@ Async<void> serve_requests(Program& program) {
       .ttl_ms = has_tiny_window(program) ? kLongLeaseMs : prng.between(300, 900),
       .attempts_max = 2,
       .concurrency = prng.chance(1, 2) ? 2U : 0U,
-      .keeps_in_outage = prng.chance(1, 2),
-      .reviews_retention = false};
+      .keeps_in_outage = prng.chance(1, 2)};
   const auto member =
       client::Member::open(program.client(), kRequestTopic, kServingGroup, settings);
   while (program.observations().answered_programs.size() < program.profile().programs.count) {

@@ -61,7 +61,7 @@ class Failures:
         """Set the hooks, for as long as the process lives."""
         wrap(threading, "excepthook", self._around_thread)
         wrap(asyncio.BaseEventLoop, "default_exception_handler", self._around_task)
-        wrap(BaseMessage, "_adopt", self._around_adopt)
+        wrap(BaseMessage, "__init__", self._around_make)
         wrap(BaseMessage, "_settle_step", self._around_settle)
         wrap(BaseMessage, "_reply_step", self._around_reply)
 
@@ -79,9 +79,9 @@ class Failures:
         if failure is not None and not isinstance(failure, (SystemExit, errors.ClosedError)):
             self._tell("crashed", victim, *_described(failure))
 
-    def _around_adopt(self, adopt: Callable[..., None], message: BaseMessage, *args: Any) -> None:
+    def _around_make(self, make: Callable[..., None], message: BaseMessage, *args: Any) -> None:
         vars(message)["_taken_at"] = time.monotonic()
-        adopt(message, *args)
+        make(message, *args)
 
     def _around_reply(self, reply: Callable[..., Any], message: BaseMessage, data: bytes) -> Any:
         self._tell("job_done")
@@ -99,12 +99,18 @@ class Failures:
         if verdict == Verdict.DONE:
             self._tell("job_done")
         elif verdict in (Verdict.FAILED, Verdict.DEAD) and message._is_active:
-            attempt = key_like("", message._claim.open_key), message._claim.token
+            attempt = _open_key_of(message), message._claim.token
             if verdict == Verdict.DEAD:
                 self._tell("rejected", *attempt)
             elif isinstance(error, BaseException):
                 self._tell("job_failed", *attempt, vars(message)["_taken_at"], *_described(error))
         return settle(message, verdict, error, *args, **kwargs)
+
+
+def _open_key_of(message: BaseMessage) -> str:
+    """Return the key by which the check knows a job, also if it was handed out in a range."""
+    group = message._claim.key.rpartition(b"#")[0]
+    return str(key_like("", b"%s#open/%020d" % (group, message.revision)))
 
 
 def _described(failure: BaseException) -> tuple[str, Excuse, list[Any]]:

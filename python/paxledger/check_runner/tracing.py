@@ -76,7 +76,7 @@ class _Short(reprlib.Repr):
             shown = "deleted" if getattr(value, "deleted", 0) else self.repr1(value.value, level)
             return f"<{self.repr1(value.key, level)}: {shown}, revision {value.revision}>"
         if isinstance(value, messages.BaseMessage):
-            return f"<message {value.revision}: {self.repr1(value._claim.value, level)}>"
+            return f"<message {value.revision}: {self.repr1(value._peek(), level)}>"
         if isinstance(value, locks.BaseLock):
             return f"<lock {self.repr1(value.name, level)}>"
         function = getattr(value, "func", value)
@@ -128,7 +128,7 @@ class Tracer:
         wrap(Call, "result", self._around_result)
         wrap(Pages, "entries", self._around_entries)
         wrap(Held, "_take", self._around_take)
-        wrap(messages.BaseMessage, "_adopt", self._around_take)
+        wrap(messages.BaseMessage, "__init__", self._around_message)
 
     def install_for_sockets(self) -> None:
         """Wrap the sockets of pyzmq too."""
@@ -289,6 +289,13 @@ class Tracer:
         except ProcessError as failure:  # A request for one node fails so if that node is down.
             vars(failure)["_lacks_node"] = request.endpoint >= 0
             raise
+
+    def _around_message(
+        self, make: Callable[..., None], message: messages.BaseMessage, *args: Any
+    ) -> None:
+        make(message, *args)
+        if message._fetch is not None:
+            self._strikes.note(message)
 
     def _around_take(self, take: Callable[..., Any], held: Held, *args: Any, **kwargs: Any) -> Any:
         self._strikes.note(held)

@@ -42,19 +42,13 @@ class Claim(NamedTuple):
         key: The key that says who holds the lock or the message; empty for a plain lease.
         token: The revision that created that key. It is the fencing token of a lock.
         lease: The id of the lease; 0 before it is granted.
-        open_key: A key that exists until the message is acknowledged.
-        message: The revision at which the message was published.
-        value: The encoded content of the message.
-        attempt: How often the group has delivered the message.
+        message: The number of the message; 0 for a lock or a lease.
     """
 
     key: bytes = b""
     token: int = 0
     lease: int = 0
-    open_key: bytes = b""
     message: int = 0
-    value: bytes = b""
-    attempt: int = 0
 
     @classmethod
     def of(cls, hold: _core.Hold) -> Claim:
@@ -219,7 +213,7 @@ def guard_of(guard: Held) -> RawGuard:
     claim = guard._claim
     if not claim.key:
         raise BadRequest("guard must be a lock that was acquired, or a message of a group")
-    return claim.key, claim.token, claim.lease, claim.open_key
+    return *claim, guard._hold if claim.message else None
 
 
 def guards_of(client: Caller, guard: Guard) -> list[RawGuard]:

@@ -159,13 +159,15 @@ class BaseInbox:
         return arrived
 
     def _read(self, messages_max: int, count: int) -> list[tuple[Any, Any]]:
-        messages, failures, signalled = self._core.take(messages_max)
+        fetch, numbers, failures, signalled = self._core.take(messages_max)
         arrived: list[tuple[Any, Any]] = []
-        for number, hold in messages:
+        for index, number in enumerate(numbers):
             if isinstance(source := self._sources.get(number), BaseSubscription):
-                arrived.append((source, source._message_of_hold(hold)))
+                arrived.append((source, source._message_at(fetch, index)))
             else:  # Another thread has just removed its source.
-                Wait(partial(hold.settle, Verdict.UNSEEN, None, b"", True, True)).start()
+                Wait(
+                    partial(fetch.hold(index).settle, Verdict.UNSEEN, None, b"", True, True)
+                ).start()
         for number, outcome in failures:
             if isinstance(source := self._sources.get(number), BaseSubscription):
                 self._note_error(

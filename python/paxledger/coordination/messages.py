@@ -18,7 +18,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from enum import IntEnum
 from functools import partial
-from typing import Any
+from typing import Any, TypeVar
 
 from paxledger import _core
 from paxledger.codecs import Codec
@@ -32,6 +32,19 @@ from paxledger.transport.waits import Deadline, Steps, Wait
 
 _DOUBT_POLL_S = 0.05
 _LABEL_BYTES_MAX = 300  # of an id or an error; it is kv::kLabelBytesMax
+
+T = TypeVar("T")
+
+
+class _lazy(functools.cached_property[T]):
+    """A cached property without the lock that makes it slow before Python 3.12."""
+
+    def __get__(self, instance: Any, owner: Any = None) -> Any:
+        if instance is None:
+            return self
+        value = self.func(instance)
+        setattr(instance, self.attrname or "", value)
+        return value
 
 
 class Verdict(IntEnum):
@@ -58,21 +71,45 @@ def publish_terms(delay: Ttl | None, message_id: Key | None, id_ttl: Ttl) -> tup
 
 
 class BaseMessage(Held):
-    """What `Message` and `AsyncMessage` share."""
+    """What `Message` and `AsyncMessage` share.
+
+    A batch has thousands, so a message of a group begins as a place in its fetch, and asks the C++
+    client for its fields only when the program needs them.
+    """
 
     _advance: Callable[[], None] | None = None  # Moves the place of its named subscriber.
+    # Only a message without a group has these two.
+    _number = 0
+    _data = b""
 
-    def __init__(self, client: Any, topic: Key, codec: Codec) -> None:
-        super().__init__(client)
+    def __init__(
+        self,
+        client: Any,
+        topic: Key,
+        codec: Codec,
+        fetch: _core.Fetch | None = None,
+        index: int = 0,
+    ) -> None:
+        self._client = client
         self._topic = topic
         self._codec = codec
+        self._fetch = fetch
+        self._index = index
 
-    @functools.cached_property
+    @_lazy
+    def _hold(self) -> _core.Hold | None:  # type: ignore[override]
+        return None if self._fetch is None else self._fetch.hold(self._index)
+
+    @_lazy
+    def _claim(self) -> Claim:  # type: ignore[override]
+        return Claim() if self._fetch is None else Claim._make(self._fetch.claim(self._index))
+
+    @_lazy
     def value(self) -> Any:
         """What was published. Raises CodecError, after which it can still be acknowledged."""
-        if self._hold is not None:
-            self._hold.see()  # From now on, giving the message back uses up an attempt.
-        return decode_value(self._codec, self._topic, self._claim.value)
+        # From now on, giving the message back uses up an attempt.
+        data = self._data if self._fetch is None else self._fetch.value(self._index, True)
+        return decode_value(self._codec, self._topic, data)
 
     @property
     def topic(self) -> Key:
@@ -82,12 +119,12 @@ class BaseMessage(Held):
     @property
     def revision(self) -> int:
         """Its number, which rises along the topic. Without a delay, `publish` has returned it."""
-        return self._claim.message
+        return self._number if self._fetch is None else self._fetch.number(self._index)
 
     @property
     def attempt(self) -> int:
         """How often its group has given it out, from 1."""
-        return self._claim.attempt or 1
+        return 1 if self._fetch is None else self._fetch.attempt(self._index)
 
     @property
     def in_doubt(self) -> bool:
@@ -214,9 +251,9 @@ class BaseMessage(Held):
                 "a subscriber can only acknowledge; use a group for retries and dead letters"
             )
 
-    def _adopt(self, hold: _core.Hold) -> None:
-        self._hold = hold
-        self._claim = Claim.of(hold)
+    def _peek(self) -> bytes:
+        """Return its bytes, which does not count as reading it."""
+        return self._data if self._fetch is None else self._fetch.value(self._index, False)
 
     def __repr__(self) -> str:
         return f"<paxledger.{type(self).__name__} {self.revision} of {named(self._topic)}>"

@@ -9,11 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable
 from functools import partial
+from itertools import groupby
+from operator import attrgetter
 from typing import Any, Generic, NamedTuple, TypeVar, cast
 
 from paxledger import _core
 from paxledger.codecs import Codec
-from paxledger.coordination.holds import Claim, Ttl, delay_ms, name_bytes, ttl_ms
+from paxledger.coordination.holds import Ttl, delay_ms, name_bytes, ttl_ms
 from paxledger.coordination.messages import AsyncMessage, BaseMessage, Message, Verdict
 from paxledger.coordination.readers import Delivery, Query, Reader, beginning_of
 from paxledger.coordination.watches import Readable, until_closed, warn_of_late_start
@@ -128,7 +130,7 @@ class BaseSubscription(Readable, Generic[M]):
     def fetch(self, count: int, timeout: float | None = None) -> Steps[list[M]]:
         """Return up to `count` messages as soon as there are any, or [] after `timeout` seconds.
 
-        A group gives at most 1,000 at a time, and about 1 MiB.
+        A group gives at most 4,000 at a time, and about 1 MiB.
         """
         return self._fetch(whole(count, "count", 1, U64_MAX), timeout)
 
@@ -193,36 +195,39 @@ class BaseSubscription(Readable, Generic[M]):
         if outcome.code:
             self._client._core.check()
             raise error_from(outcome, "subscribe", self._topic)
-        return [self._message_of_hold(hold) for hold in fetch.messages()]
+        make, client, topic, codec = self._message_type, self._client, self._topic, self._codec
+        return [make(client, topic, codec, fetch, index) for index in range(fetch.size())]
 
     def _message_of_delivery(self, reader: Reader, delivery: Delivery) -> M:
         topic = key_like(self._topic, delivery.topic) if reader.query.is_prefix else self._topic
         message = self._message_type(self._client, topic, self._codec)
-        message._claim = Claim(message=delivery.number, value=delivery.value)
+        message._number, message._data = delivery.number, delivery.value
         if reader.query.subscriber is not None:
             message._advance = partial(reader.core.ack, delivery.number, delivery.round)
         return message
 
-    def _message_of_hold(self, hold: _core.Hold) -> M:
-        message = self._message_type(self._client, self._topic, self._codec)
-        message._adopt(hold)
-        return message
+    def _message_at(self, fetch: _core.Fetch, index: int) -> M:
+        return self._message_type(self._client, self._topic, self._codec, fetch, index)
 
     def _settle(self, what: str, messages: Iterable[M], verdict: Verdict) -> Steps[None]:
         given: list[Any] = [messages] if isinstance(messages, BaseMessage) else list(messages)
-        if not all(isinstance(each, BaseMessage) for each in given):
+        if not all(issubclass(kind, BaseMessage) for kind in set(map(type, given))):
             raise TypeError(f"{what} takes messages, not {given!r:.60}")
-        holds = [each._hold for each in dict.fromkeys(given) if each._hold is not None]
-        if holds and isinstance(self._source, Reader):
+        by_fetch = [
+            (fetch, list(map(attrgetter("_index"), run)))
+            for fetch, run in groupby(dict.fromkeys(given), attrgetter("_fetch"))
+            if fetch is not None
+        ]
+        if by_fetch and isinstance(self._source, Reader):
             raise BadRequest(f"{what}: a message is of another subscription; pass it to that one")
-        for each in given:
+        for each in filter(attrgetter("_advance"), given):
             if verdict != Verdict.DONE:
                 each._refuse_for_subscriber()
-            elif each._advance is not None:
+            else:
                 each._advance()
         if not isinstance(self._source, Reader):
             is_final = verdict != Verdict.DONE  # The caller may repeat an ack that has failed.
-            send = partial(self._source.settle, holds, verdict, is_final)
+            send = partial(self._source.settle, by_fetch, verdict, is_final)
             yield self._client._write_call(what, self._topic, send, succeeded)
 
 

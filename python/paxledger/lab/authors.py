@@ -77,7 +77,7 @@ def _is_renewed_by(db: Client, gate: Gate, lease: LeaseStatus, *, by_name: bool)
     if not lease.keys:
         return by_name and number in gate.sent
     key = lease.keys[0]
-    if "#lock/" in key or (is_internal(key) and "#held/" in key):
+    if "#lock/" in key or (is_internal(key) and ("#held/" in key or "#holder/" in key)):
         return command_of(db, db.entry(key, codec="bytes").created or 0).has_passed(gate)
     if is_internal(key) or not by_name or number not in gate.sent:
         return False

@@ -11,8 +11,8 @@ from contextvars import ContextVar
 
 from paxledger import _core
 
-# The first fields of a `Claim`, as the C++ client takes them.
-RawGuard = tuple[bytes, int, int, bytes]
+# The fields of a `Claim`, and for a message its hold, as the C++ client takes them.
+RawGuard = tuple[bytes, int, int, int, _core.Hold | None]
 
 _scopes: ContextVar[tuple[LockScope, ...]] = ContextVar("paxledger locks", default=())
 current_scopes = _scopes.get

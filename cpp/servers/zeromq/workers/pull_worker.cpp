@@ -29,9 +29,8 @@ std::size_t PullWorker::room() const {
 }
 
 void PullWorker::give(std::shared_ptr<client::Message> message) {
-  const recipes::Claim claim = message->claim();
   std::vector<std::string_view> frames;
-  recipes::decode_frames(claim.value, frames);
+  recipes::decode_frames(message->value(), frames);
   zmtp::append_message(connection_.out(), frames);
   receipts_.note_sent(1);
   unsettled_.push_back(std::move(message));

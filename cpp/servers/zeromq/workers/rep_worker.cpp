@@ -27,13 +27,12 @@ std::size_t RepWorker::room() const {
 }
 
 void RepWorker::give(std::shared_ptr<client::Message> message) {
-  const recipes::Claim claim = message->claim();
   message_ = std::move(message);
-  number_ = std::to_string(claim.message.value());
+  number_ = std::to_string(message_->number().value());
   given_at_ = services_.loop.now();
 
   std::vector<std::string_view> frames;
-  recipes::decode_frames(claim.value, frames);
+  recipes::decode_frames(message_->value(), frames);
   std::string& out = connection_.out();
   zmtp::append_frame(out, number_, true);
   zmtp::append_frame(out, {}, true);

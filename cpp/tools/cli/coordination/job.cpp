@@ -79,10 +79,10 @@ std::string reject_large_reply(client::Message& message) {
 
 // Starts the command, and returns its process id. After a failure it returns -1 and sets errno.
 // Without a descriptor for `output`, the command shares that of this process.
-pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, int output,
+pid_t start_job(std::vector<std::string>& command, const client::Message& message, int output,
                 int errors, int extensions) {
-  std::vector<std::string> settings{fmt::format("PAXLEDGER_MESSAGE={}", claim.message.value()),
-                                    fmt::format("PAXLEDGER_ATTEMPT={}", claim.attempt)};
+  std::vector<std::string> settings{fmt::format("PAXLEDGER_MESSAGE={}", message.number().value()),
+                                    fmt::format("PAXLEDGER_ATTEMPT={}", message.attempt())};
   for (char** each = environ; *each != nullptr; ++each) {
     const std::string_view setting(*each);
     if (!setting.starts_with("PAXLEDGER_MESSAGE=") && !setting.starts_with("PAXLEDGER_ATTEMPT="))
@@ -96,7 +96,7 @@ pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, 
   if (!input.is_open()) return -1;
   const pid_t parent = ::getpid();
   const bool has_input =
-      os::write_fully(input.get(), claim.value) && ::lseek(input.get(), 0, SEEK_SET) == 0;
+      os::write_fully(input.get(), message.value()) && ::lseek(input.get(), 0, SEEK_SET) == 0;
   const pid_t pid = has_input ? ::fork() : -1;
   if (pid != 0) return pid;
 
@@ -139,8 +139,8 @@ std::optional<std::string> run_job(std::vector<std::string> command, client::Mes
   const ReplyFile output(replies);
   const pid_t pid = replies && !output.descriptor.is_open()
                         ? -1
-                        : start_job(command, message.claim(), output.descriptor.get(),
-                                    errors.writer.get(), extensions.writer.get());
+                        : start_job(command, message, output.descriptor.get(), errors.writer.get(),
+                                    extensions.writer.get());
   if (pid < 0) return "cannot start the command: " + std::generic_category().message(errno);
   errors.writer.reset();
   extensions.writer.reset();

@@ -138,10 +138,10 @@ Result<void> read_in_group(const CommonOptions& options, const SubscribeArgument
     }
     if (const client::Outcome outcome = fetched.get(); !outcome.ok()) return outcome.error();
     client::Message& message = *fetch->messages.front();
-    const recipes::Claim claim = message.claim();
     RETURN_IF_ERROR(flush_output());
-    RETURN_IF_ERROR(print_message(options, arguments, {claim.message, arguments.name, claim.value},
-                                  claim.attempt));
+    RETURN_IF_ERROR(print_message(options, arguments,
+                                  {message.number(), arguments.name, message.value()},
+                                  message.attempt()));
     ASSIGN_OR_RETURN(is_read, await_output_read(signals));
     if (!is_read) return {};
     const auto acked = client::await([&](const auto& done) { message.settle({}, done); });

@@ -62,9 +62,9 @@ Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments
   work.handle = [&](const std::shared_ptr<client::Message>& message) -> Failure {
     const auto error = run_job(arguments.command, *message, arguments.replies);
     if (!error) return std::nullopt;
-    const recipes::Claim claim = message->claim();
-    print_worker_warning(fmt::format("message {} failed in attempt {}: {}", claim.message.value(),
-                                     claim.attempt, escape(*error)));
+    print_worker_warning(fmt::format("message {} failed in attempt {}: {}",
+                                     message->number().value(), message->attempt(),
+                                     escape(*error)));
     if (message->ending() && !message->is_overdue() && !settings.keeps_in_outage && received < 2)
       print_worker_warning("with --keep-in-outage, commands run on while no node answers");
     return client::JobFailure{*error};

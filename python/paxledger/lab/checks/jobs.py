@@ -10,13 +10,15 @@ A dead job fails the check if its last attempt raised an error that no fault exp
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
-from typing import NamedTuple
+from collections.abc import Sequence
+from typing import Any, NamedTuple
 
+from paxledger.codecs import Undecodable
 from paxledger.keys.entries import Change
 from paxledger.lab.checks.findings import Attempt, Trouble
 
-_JOB_KEY = re.compile(r"(.*)#topic/group/(.*)#(open|held|delayed|dead)/(\d{20})", re.DOTALL)
+_JOB_KEY = re.compile(r"(.*)#topic/group/(.*)#(open|held|range|delayed|dead)/(\d{20})", re.DOTALL)
+_RANGE_JOBS_MAX = 4000
 
 
 class Job(NamedTuple):
@@ -36,6 +38,19 @@ def _parse(key: str) -> tuple[Job, str] | None:
     return (Job(found[1], found[2], int(found[4])), found[3]) if found else None
 
 
+def _first_of_range(value: Any, last: Job) -> int:
+    """Read the digits of a key `range/LAST`, which have passed through the codec of the check."""
+    try:
+        first = int(value.data if isinstance(value, Undecodable) else value)
+    except (TypeError, ValueError):
+        return last.number
+    return min(max(first, last.number - _RANGE_JOBS_MAX + 1), last.number)
+
+
+def _jobs_of_range(first: int, last: Job) -> set[Job]:
+    return {last._replace(number=number) for number in range(first, last.number + 1)}
+
+
 class Jobs:
     """The jobs that were given out during a check.
 
@@ -46,17 +61,18 @@ class Jobs:
     def __init__(self) -> None:
         self.dead = 0
         self._tokens: dict[Job, int] = {}  # the last attempt of each job that has not ended
+        self._ranges: dict[Job, int] = {}  # the first number of each range, by its last job
         self._attempts: dict[Job, Attempt] = {}
         self._endings: list[tuple[Job, int, bool]] = []
         self._failing_groups: set[tuple[str, str]] = set()
         self._working_groups: set[tuple[str, str]] = set()
 
-    def apply(self, changes: Iterable[Change]) -> None:
+    def apply(self, changes: Sequence[Change]) -> None:
         """Take the changes of one revision."""
-        left = set()
+        left = self._follow_ranges(changes)
         entered = {}
         for change in changes:
-            if (parsed := _parse(change.key)) is None:
+            if (parsed := _parse(change.key)) is None or parsed[1] == "range":
                 continue
             job, state = parsed
             if state == "held":
@@ -71,6 +87,23 @@ class Jobs:
                 self._failing_groups.add(job[:2])
             if entered.get(job) in (None, "dead"):
                 self._endings.append((job, self._tokens.pop(job), job in entered))
+
+    def _follow_ranges(self, changes: Sequence[Change]) -> set[Job]:
+        """Note the jobs that a take has given out in ranges. Return those that have left theirs."""
+        before: set[Job] = set()
+        after: set[Job] = set()
+        for change in changes:
+            if (parsed := _parse(change.key)) is None or parsed[1] != "range":
+                continue
+            last = parsed[0]
+            if last in self._ranges:
+                before |= _jobs_of_range(self._ranges.pop(last), last)
+            if not change.deleted:
+                self._ranges[last] = _first_of_range(change.value, last)
+                after |= _jobs_of_range(self._ranges[last], last)
+        for job in after - before:
+            self._tokens[job] = changes[0].revision
+        return before - after
 
     def note(self, attempt: Attempt) -> None:
         """Take an attempt that was rejected, or that raised an error which no fault explains."""

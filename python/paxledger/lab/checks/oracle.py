@@ -157,6 +157,7 @@ class Oracle:
         self.jobs.apply(changes)
         for part, keys in (
             ("#held/", self.held),
+            ("#holder/", self.held),
             ("#delayed/", self.delayed),
             ("#topic/delayed/", self.delayed),
             ("#lock/", self.locks),
