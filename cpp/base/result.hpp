@@ -75,7 +75,8 @@ enum class Reason : std::uint8_t {
   too_many_groups_to_purge = 20,
   mirrored = 21,  // the cluster is a mirror, whose keys only etcd writes
   message_not_held = 22,
-  upload_lost = 23,  // a part of a large message has expired
+  upload_lost = 23,   // a part of a large message has expired
+  out_of_order = 24,  // an append has not run, because the one that it follows has not succeeded
 
   // A node gives these.
   data_limit = 64,
@@ -96,6 +97,11 @@ enum class Reason : std::uint8_t {
 
   // The numbers from 192 on belong to the etcd front (servers/etcd/service/errors.cpp).
 };
+
+// Whether a write was refused for lack of room, and may succeed once there is more.
+[[nodiscard]] constexpr bool is_lack_of_room(Reason reason) {
+  return reason == Reason::data_limit || reason == Reason::message_limit;
+}
 
 struct Error {
   ErrorCode code = ErrorCode::bad_request;

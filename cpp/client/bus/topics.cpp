@@ -5,7 +5,10 @@
 #include "base/json/text.hpp"
 #include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
+#include "client/bus/message_reads.hpp"
+#include "client/bus/publish_joiner.hpp"
 #include "client/bus/subscribers.hpp"
+#include "client/bus/upload.hpp"
 #include "client/transport/async_calls.hpp"
 
 namespace paxledger::client {
@@ -32,16 +35,36 @@ Async<Outcome> edit_until_done(Client& client, std::string prefix, kv::EditTopic
   }
 }
 
+// Returns the numbers of the marks up to the first large message, which bounds the size of a page.
+std::vector<kv::NumberRange> numbers_for_page(const std::vector<kv::Entry>& marks,
+                                              const kv::StepResult& large) {
+  const std::vector<kv::Entry> keys = large.decode_entries();
+  std::vector<kv::NumberRange> numbers;
+  for (const kv::Entry& mark : marks) {
+    const Revision number = kv::number_in(mark.key);
+    numbers.push_back({number, number});
+    const auto is_this = [number](const kv::Entry& key) {
+      return kv::number_in(key.key) == number;
+    };
+    const bool is_unknown = large.more && !keys.empty() && number > kv::number_in(keys.back().key);
+    if (is_unknown || std::ranges::any_of(keys, is_this)) break;
+  }
+  return numbers;
+}
+
 // Reads the keys that mark messages as dead, and then the values of those messages.
 Async<Result<DeadPage>> read_dead_letters(Client& client, kv::GroupKeys group, Revision from) {
   constexpr std::uint32_t kAtOnce = 64;
   const AsyncCalls calls(client);
   const CallOptions call{};
   const kv::KeyRange range = kv::numbered_keys(group.dead_prefix(), from);
-  const std::string read = kv::TransactionWriter()
-                               .then({.keys = {group.cursor_key()}})
-                               .then({.keys = kv::Keys::of(range), .limit = kAtOnce})
-                               .encode();
+  const kv::KeyRange large = kv::numbered_keys(group.topic.large_prefix(), from);
+  const std::string read =
+      kv::TransactionWriter()
+          .then({.keys = {group.cursor_key()}})
+          .then({.keys = kv::Keys::of(range), .limit = kAtOnce})
+          .then({.keys = kv::Keys::of(large), .keys_only = true, .limit = kAtOnce})
+          .encode();
   const Outcome outcome = co_await calls.commit(read, call);
   if (!outcome.ok()) co_return outcome.error();
   CO_ASSIGN_OR_RETURN(found, kv::decode_results(read, outcome.value.view()));
@@ -50,24 +73,38 @@ Async<Result<DeadPage>> read_dead_letters(Client& client, kv::GroupKeys group, R
   const std::vector<kv::Entry> marks = found.results[1].decode_entries();
   if (marks.empty()) co_return DeadPage();
 
-  std::vector<std::string> keys;
-  keys.reserve(marks.size());
-  for (const kv::Entry& mark : marks) {
-    keys.push_back(kv::with_number(group.topic.message_prefix(), kv::number_in(mark.key)));
-  }
-  const auto read_values = [&](const Done<Entries>& done) {
-    get_many(client, keys, kv::Consistency::linearizable, {}, call, done);
-  };
-  CO_ASSIGN_OR_RETURN(values, co_await result_of<Result<Entries>>(read_values));
+  const std::vector<kv::NumberRange> numbers = numbers_for_page(marks, found.results[2]);
+  const std::string name(kv::topic_of(group.prefix));
+  const SharedBytes no_page;
+  CO_ASSIGN_OR_RETURN(loaded, co_await read_kept_messages(calls, name, numbers, no_page, call));
 
   DeadPage page;
-  if (found.results[1].more) page.next = kv::number_in(marks.back().key).next();
-  for (std::size_t i = 0; i < marks.size(); ++i) {
-    if (!values.items[i]) continue;  // The message has been deleted.
-    page.messages.push_back(dead_message_of(marks[i]));
-    page.messages.back().value = values.items[i]->value;
+  if (found.results[1].more || numbers.size() < marks.size())
+    page.next = numbers.back().last.next();
+  auto message = loaded.page.messages.begin();
+  for (const kv::Entry& mark : marks) {
+    // A message that has been deleted is not there.
+    if (message == loaded.page.messages.end() || message->number != kv::number_in(mark.key))
+      continue;
+    page.messages.push_back(dead_message_of(mark));
+    page.messages.back().value = SharedBytes::copy_of((message++)->value);
   }
   co_return std::move(page);
+}
+
+// The strings own what the publication would only point to.
+Async<Outcome> publish_in_parts(Client& client, std::string topic, SharedBytes value,
+                                std::string id, std::uint64_t id_ms, CallOptions call,
+                                std::vector<Guard> guards) {
+  const Result<std::string> manifest = co_await upload_parts(client, topic, value, call);
+  if (!manifest) co_return Outcome::of(manifest.error());
+  MessageBatch batch;
+  std::ignore = batch.add({topic, *manifest, 0, id, id_ms, true});
+  const auto send = [&](const Client::Callback& done) { batch.send(client, call, done, guards); };
+  Outcome outcome = co_await result_of<Outcome>(send);
+  // With an id, it may have been a duplicate, which adopts no parts.
+  if (!outcome.ok() || !id.empty()) discard_parts(client, topic, *manifest);
+  co_return std::move(outcome);
 }
 
 Async<Outcome> remove_prefixes(Client& client, const std::vector<std::string>& prefixes,
@@ -139,60 +176,29 @@ std::string reply_prefix_of(std::string_view topic) {
   return std::string(topic) + "#reply/";
 }
 
-Result<void> check_message(const kv::Publication& message) {
-  if (message.id.size() > kv::kLabelBytesMax) {
-    return Error{ErrorCode::bad_request,
-                 "invalid message: its id may have 300 bytes, and its delay 365 days"};
-  }
-  if (message.value.size() <= kv::kValueBytesMax) return {};
-  return Error{ErrorCode::too_large, "the messages take " + std::to_string(message.value.size()) +
-                                         " bytes; at most " + std::to_string(kv::kValueBytesMax) +
-                                         " are allowed"};
-}
-
-bool MessageBatch::add(const kv::Publication& message) {
-  constexpr std::size_t kBytesMax = std::size_t{512} << 10;
-  if (count_ == kv::kMessagesAtOnceMax ||
-      (count_ > 0 && list_.size() + message.value.size() > kBytesMax))
-    return false;
-  message.append_to(list_);
-  ++count_;
-  return true;
-}
-
-void MessageBatch::send(Client& client, const CallOptions& call, Client::Callback done,
-                        const std::vector<Guard>& guards) {
-  std::string body = std::exchange(list_, {});
-  const std::string conditions =
-      guards.empty() ? "" : guarded(guards, kv::TransactionWriter().encode());
-  body.insert(0, conditions);
-  auto finish = [count = std::exchange(count_, 0), guards,
-                 done = std::move(done)](Outcome outcome) {
-    if (!outcome.ok() || outcome.value.empty()) return done(std::move(outcome));
-    const auto published =
-        kv::Publish::Published::of(outcome.value.view(), outcome.revision, count);
-    const Result<void> held = check_guards(guards, published.results);
-    if (!held) return done(Outcome::of(held.error()));
-    outcome.revision = published.numbers.back();
-    done(std::move(outcome));
-  };
-  client.execute(kv::Publish{body, conditions.size()}, call, std::move(finish));
-}
-
 void Topic::publish(Client& client, kv::Publication message, const CallOptions& call,
                     Client::Callback done, const std::vector<Guard>& guards) const {
   if (const auto fits = check_message(message); !fits) return done(Outcome::of(fits.error()));
   message.topic = keys_.prefix;
-  MessageBatch batch;
-  std::ignore = batch.add(message);
-  batch.send(client, call, std::move(done), guards);
+  if (!is_sent_in_parts(message))
+    return PublishJoiner::publish(client, message, call, std::move(done), guards);
+  spawn(publish_in_parts(client, keys_.prefix, SharedBytes::copy_of(message.value),
+                         std::string(message.id), message.id_ms, call, guards),
+        std::move(done));
 }
 
 void Topic::retain(Client& client, const kv::Retention& retention, Client::Callback done) const {
-  const kv::EditTopic::Edit edit{
-      retention.until_acked ? Action::retain_until_acked : Action::retain, retention.keep,
-      retention.keep_for_ms};
+  kv::EditTopic::Edit edit{Action::retain, retention.keep, retention.keep_for_ms};
+  if (retention.until_acked) edit.action = Action::retain_until_acked;
+  if (retention.is_default) edit = {Action::retain_default};
   client.execute(kv::EditTopic{{keys_.prefix, edit.encode()}}, {}, std::move(done));
+}
+
+void Topic::count(Client& client, const CallOptions& call, const Client::Callback& done) const {
+  client.topics({keys_.prefix}, call, [done](const Result<kv::TopicPage>& page) {
+    if (!page) return done(Outcome::of(page.error()));
+    done({.count = page->topics.empty() ? 0 : page->topics.front().messages});
+  });
 }
 
 void Topic::edit_group(Client& client, std::string_view group, const kv::EditTopic::Edit& edit,

@@ -3,29 +3,11 @@
 // All functions expect names that recipes::check_name() accepts.
 #pragma once
 
+#include "client/bus/message_batch.hpp"
 #include "client/coordination/locks.hpp"
 #include "client/keys/attempt.hpp"
 
 namespace paxledger::client {
-
-// Checks the sizes of a message, without copying it. Errors: too_large, bad_request.
-[[nodiscard]] Result<void> check_message(const kv::Publication& message);
-
-// Messages that share a command. Send one batch after the other, and they keep their order.
-class MessageBatch {
- public:
-  // Returns false if the message must wait for the next batch. An empty batch takes any message.
-  [[nodiscard]] bool add(const kv::Publication& message);
-  [[nodiscard]] std::size_t size() const { return count_; }
-  // Sends the batch, which must not be empty, and empties it. The revision of the outcome is the
-  // number of the last message.
-  void send(Client& client, const CallOptions& call, Client::Callback done,
-            const std::vector<Guard>& guards = {});
-
- private:
-  std::string list_;
-  std::size_t count_ = 0;
-};
 
 struct DeadMessage {
   Revision number;
@@ -58,7 +40,9 @@ class Topic {
 
   explicit Topic(std::string_view name) : keys_(name) {}
 
-  // The revision of the outcome is the number of the message. It sets Publication::topic.
+  // The revision of the outcome is the number of the message. It sets Publication::topic. Calls at
+  // the same time may share a command (publish_joiner.hpp). For a large message, the deadline
+  // applies to each part. publish_stream.hpp publishes many messages in their order.
   void publish(Client& client, kv::Publication message, const CallOptions& call,
                Client::Callback done, const std::vector<Guard>& guards = {}) const;
   // retain() and edit_group() send the bare commands. topic_edits.hpp has them with their checks.
@@ -69,6 +53,8 @@ class Topic {
   // Reads one page of a group's dead letters, from the message with the number `from` on.
   void dead(Client& client, std::string_view group, Revision from,
             const Done<DeadPage>& done) const;
+  // Outcome::count is the number of kept messages.
+  void count(Client& client, const CallOptions& call, const Client::Callback& done) const;
   // Deletes all messages that are neither held nor dead. Outcome::count is their number, also after
   // an error.
   void purge(Client& client, const Client::Callback& done) const;
@@ -84,8 +70,7 @@ class Topic {
   void remove(Client& client, const CallOptions& call, const Client::Callback& done) const;
 
   [[nodiscard]] const std::string& prefix() const { return keys_.prefix; }
-  // Subscribers and replies are outside of these ranges.
-  [[nodiscard]] kv::KeyRange message_keys() const { return keys_.messages(); }
+  // Subscribers and replies are outside of this range.
   [[nodiscard]] kv::KeyRange all_keys() const { return kv::KeyRange::of_prefix(keys_.prefix); }
 
  private:

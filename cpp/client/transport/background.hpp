@@ -15,6 +15,8 @@
 
 namespace paxledger::client {
 
+class PublishJoiner;
+
 // One mutex guards all those objects. Their callbacks run under it, on any thread, and must return
 // soon.
 class Background : public std::enable_shared_from_this<Background> {
@@ -34,6 +36,8 @@ class Background : public std::enable_shared_from_this<Background> {
   // Runs the task under the lock: after the delay, or when the client has closed.
   // Precondition: client() is not null.
   void after(Duration delay, std::function<void()> task);
+  // Null until the first publish (client/bus/publish_joiner.hpp). It needs the lock.
+  [[nodiscard]] std::shared_ptr<PublishJoiner>& joiner() { return joiner_; }
   // Wraps a callback for the client, so that it runs under the lock.
   template <class Callback>
   auto locked(Callback callback) {
@@ -52,6 +56,7 @@ class Background : public std::enable_shared_from_this<Background> {
   std::recursive_mutex mutex_;
   Client* client_;
   Renewals renewals_{*this};
+  std::shared_ptr<PublishJoiner> joiner_;
   std::unique_ptr<TaskQueue> timers_;  // No file can hold these up.
 };
 

@@ -212,6 +212,21 @@ void Client::execute(const kv::Operation& operation, const CallOptions& call, Ca
   submit(Write(operation, via), call, to_outcome(std::move(done)));
 }
 
+std::shared_ptr<const WriteOrder> Client::append_after(std::shared_ptr<const WriteOrder> previous,
+                                                       const kv::Append& append,
+                                                       const CallOptions& call, Callback done) {
+  auto order = std::make_shared<WriteOrder>();
+  if (const Result<void> fits = append.check(); !fits) {
+    done(Outcome::of(fits.error()));
+    return order;
+  }
+  Write write(append);
+  write.order = order;
+  write.previous = std::move(previous);
+  submit(std::move(write), call, to_outcome(std::move(done)));
+  return order;
+}
+
 void Client::get(std::string_view key, kv::Consistency mode, const CallOptions& call,
                  Callback done) {
   if (mode == kv::Consistency::ledger) {

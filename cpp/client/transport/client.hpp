@@ -48,6 +48,7 @@ class Background;
 class Driver;
 struct Ended;
 struct Write;
+struct WriteOrder;
 
 // The message of a request (request.hpp). Its id and budget are filled in when it is sent.
 using Body = std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest,
@@ -201,6 +202,11 @@ class Client {
   // Runs an operation through the log, in the session of this client. `via`: as in kv::Command.
   void execute(const kv::Operation& operation, const CallOptions& call, Callback done,
                std::string_view via = {});
+  // As execute(). If `previous` is set, the append runs only after that one has succeeded, and
+  // otherwise ends with Reason::out_of_order. Returns the `previous` of the next one.
+  std::shared_ptr<const WriteOrder> append_after(std::shared_ptr<const WriteOrder> previous,
+                                                 const kv::Append& append, const CallOptions& call,
+                                                 Callback done);
   void get(std::string_view key, kv::Consistency mode, const CallOptions& call, Callback done);
   // Runs a transaction (core/kv/transactions/transaction.hpp); one without writes as a view. The
   // value of the outcome is that of core/kv/transactions/transaction_results.hpp.

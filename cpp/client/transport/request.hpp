@@ -42,6 +42,19 @@ class Budget {
 // Errors: bad_request (empty key), too_large.
 [[nodiscard]] Result<void> check_sizes(std::string_view key, std::string_view value);
 
+// What the next append must know of one that it follows. Only the I/O thread looks into it.
+struct WriteOrder {
+  SessionId session;
+  Sequence sequence;
+  bool has_succeeded = false;
+
+  // Returns kv::Append::after for the next append. No command can follow itself.
+  [[nodiscard]] Sequence condition_for(SessionId next_session, Sequence next) const {
+    if (has_succeeded) return {};
+    return session == next_session ? sequence : next;
+  }
+};
+
 // A command. It is encoded once, and every attempt sends the same bytes.
 struct Write {
   explicit Write(const kv::Operation& operation, std::string_view via = {})
@@ -55,6 +68,8 @@ struct Write {
     session = id;
     sequence = position;
     kv::set_session(unsent, session, sequence, acknowledged);
+    if (order) *order = {session, sequence};
+    if (previous) kv::set_argument(unsent, previous->condition_for(session, sequence).value());
     bytes = SharedBytes(std::exchange(unsent, {}));
   }
 
@@ -66,6 +81,9 @@ struct Write {
   Sequence sequence;
   std::shared_ptr<const KnownCluster> cluster;  // of the session
   bool has_moved = false;                       // to a session of another cluster
+  // Only Client::append_after() sets these.
+  std::shared_ptr<WriteOrder> order;
+  std::shared_ptr<const WriteOrder> previous;
 };
 
 // Returns how long the node may wait for changes or messages; nothing for any other request.

@@ -18,6 +18,13 @@ CommandResult failure(ErrorCode code) {
   return {code, {}, {}};
 }
 
+bool is_out_of_order(const Command& command, const Session& session) {
+  const Append* const append = command.as<Append>();
+  if (append == nullptr || append->after == Sequence(0)) return false;
+  const SessionResults::Kept* const earlier = session.results.find(append->after);
+  return earlier == nullptr || earlier->code != ErrorCode::ok;
+}
+
 }  // namespace
 
 ScanPage scan(const Tree& tree, std::string_view prefix, std::string_view after,
@@ -113,7 +120,8 @@ CommandResult StateMachine::run_in_session(const Command& command, const Kind& o
   if (auto first = sessions_.result_of(command.session, session, command.sequence)) return *first;
   repeated_ = false;
   if (!session.results.fits(command.sequence)) return failure(ErrorCode::overloaded);
-  CommandResult result = execute();
+  CommandResult result =
+      is_out_of_order(command, session) ? CommandResult::of({Reason::out_of_order}) : execute();
   if constexpr (std::is_same_v<Kind, Prune>) sessions_.forget_values();
   if constexpr (std::is_same_v<Kind, MirrorRevision>) owner_ = kEtcdAuthor;
   if (space_.version < Version(3)) result.explain();
@@ -186,10 +194,11 @@ void StateMachine::follow_deletion(const Change& change) {
   }
   if (Tree pages = space_.runs.remove_lists(space_.tree, first, last); pages.size() > 0)
     released_.push_back(std::move(pages));
-  if (!change.expired) return;
+  // A command that adopts a part deletes its key too, and does not name it.
+  if (change.is_computed || change.is_of_range()) return;
   std::vector<Change> none;
   WriteTransaction writes(space_, none);
-  drop_expired_upload(writes, first);
+  drop_abandoned_part(writes, first);
 }
 
 void StateMachine::raise_version(Version version) {

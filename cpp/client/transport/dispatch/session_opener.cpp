@@ -104,6 +104,7 @@ void SessionOpener::note_result(const Request& request, ErrorCode code) {
   const bool was_applied =
       code == ErrorCode::ok || code == ErrorCode::not_found || code == ErrorCode::compare_failed;
   if (write == nullptr || !was_applied) return;
+  if (write->order) write->order->has_succeeded = code == ErrorCode::ok;
   if (write->sender == kv::Sender::opener || is_in_session(*write))
     used_at_ = std::max(used_at_, request.first_sent);
 }

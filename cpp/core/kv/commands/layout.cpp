@@ -100,4 +100,9 @@ void set_session(std::string& command, SessionId session, Sequence sequence,
   write_at(command, kAcknowledgedAt, acknowledged.value());
 }
 
+void set_argument(std::string& command, std::uint64_t argument) {
+  invariant(command.size() >= kCommandHeaderBytes, "only an encoded command gets an argument");
+  write_at(command, kArgumentAt, argument);
+}
+
 }  // namespace paxledger::kv

@@ -94,5 +94,6 @@ struct Layout {
 [[nodiscard]] bool has_via(std::string_view command);
 // Overwrites these fields of an encoded command.
 void set_session(std::string& command, SessionId session, Sequence sequence, Sequence acknowledged);
+void set_argument(std::string& command, std::uint64_t argument);
 
 }  // namespace paxledger::kv

@@ -95,6 +95,8 @@ Error Refusal::error() const {
       return {ErrorCode::not_found,
               "a part of the large message has expired before its end arrived; publish it again",
               reason};
+    case Reason::out_of_order:
+      return {ErrorCode::compare_failed, "the messages before these were not published", reason};
     case Reason::client_too_old:
       return {ErrorCode::bad_request,
               "this client is too old for the topics of this cluster; upgrade it", reason};

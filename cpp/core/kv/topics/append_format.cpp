@@ -74,26 +74,32 @@ void AppendWriter::acknowledge(std::string_view group, const Settlement& settlem
 void AppendWriter::add(const Publication& message) {
   const bool is_plain = message.delay_ms == 0 && message.id.empty() && !message.is_large;
   if (open_count_ == 0 || !is_plain || message.topic != open_list_) {
-    append_varint_sized(sections_, message.topic);
-    sections_ +=
+    append_varint_sized(body_, message.topic);
+    body_ +=
         static_cast<char>((message.delay_ms != 0 ? kHasDelay : 0) |
                           (message.id.empty() ? 0 : kHasId) | (message.is_large ? kIsLarge : 0));
-    if (message.delay_ms != 0) append_varint(sections_, message.delay_ms);
+    if (message.delay_ms != 0) append_varint(body_, message.delay_ms);
     if (!message.id.empty()) {
-      append_varint_sized(sections_, message.id);
-      append_varint(sections_, message.id_ms);
+      append_varint_sized(body_, message.id);
+      append_varint(body_, message.id_ms);
     }
     open_list_ = message.topic;
-    open_count_at_ = sections_.size();
+    open_count_at_ = body_.size();
     open_count_ = 0;
-    sections_.append(kCountAndLengthBytes, '\0');
+    body_.append(kCountAndLengthBytes, '\0');
   }
-  append_varint_sized(sections_, message.value);
-  overwrite_number<std::uint16_t>(sections_, open_count_at_, ++open_count_);
-  overwrite_number<std::uint32_t>(sections_, open_count_at_ + sizeof(std::uint16_t),
-                                  sections_.size() - open_count_at_ - kCountAndLengthBytes);
+  append_varint_sized(body_, message.value);
+  overwrite_number<std::uint16_t>(body_, open_count_at_, ++open_count_);
+  overwrite_number<std::uint32_t>(body_, open_count_at_ + sizeof(std::uint16_t),
+                                  body_.size() - open_count_at_ - kCountAndLengthBytes);
   if (!is_plain) open_count_ = 0;
   ++count_;
+}
+
+void AppendWriter::clear() {
+  acks_.clear();
+  body_.assign(kHeadBytes, '\0');
+  count_ = open_count_ = 0;
 }
 
 std::string AppendWriter::encode(std::string_view transaction) const {
@@ -102,7 +108,7 @@ std::string AppendWriter::encode(std::string_view transaction) const {
   body.reserve(size() + transaction.size() + kLengthsBytesMax);
   append_varint_sized(body, acks_);
   append_varint_sized(body, transaction);
-  body += sections_;
+  body.append(body_, kHeadBytes);
   return body;
 }
 
@@ -174,6 +180,7 @@ Fields Append::fields() const {
     if (settlement.further > 0) ack.emplace_back("last", settlement.numbers().last.value());
   }
   if (!acks.empty()) fields.emplace_back("acknowledges", std::move(acks));
+  if (after != Sequence(0)) fields.emplace_back("after", after.value());
   return fields;
 }
 

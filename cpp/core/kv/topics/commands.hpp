@@ -217,6 +217,10 @@ struct Section {
 //   flags   := the sum of 1 (with a delay), 2 (with an id) and 4 (large)
 struct Append {
   std::string_view body;
+  // If this is set, the session must keep a success as the result of that command. Otherwise
+  // nothing happens, and the refusal is Reason::out_of_order. So batches that are under way
+  // together keep their order, and none passes one that has failed.
+  Sequence after;
 
   struct Acknowledgement {
     std::string_view group;  // its prefix
@@ -240,8 +244,8 @@ struct Append {
 
   static constexpr Traits kTraits{CommandKind::append, "append"};
   [[nodiscard]] static Need need() { return need_of_runs(); }
-  static Append from(const Layout& layout) { return {layout.value}; }
-  [[nodiscard]] Layout layout() const { return {.value = body}; }
+  static Append from(const Layout& layout) { return {layout.value, Sequence(layout.argument)}; }
+  [[nodiscard]] Layout layout() const { return {.argument = after.value(), .value = body}; }
   [[nodiscard]] Parts parts() const;
   [[nodiscard]] Result<void> check() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
@@ -261,15 +265,21 @@ class AppendWriter {
   void acknowledge(std::string_view group, const Settlement& settlement);
   // Precondition: it has fewer than kBatchMessagesMax messages.
   void add(const Publication& message);
+  // Removes all, and keeps the memory.
+  void clear();
 
   [[nodiscard]] std::size_t count() const { return count_; }  // of the messages
   [[nodiscard]] bool empty() const { return count_ == 0 && acks_.empty(); }
-  [[nodiscard]] std::size_t size() const { return acks_.size() + sections_.size(); }
+  [[nodiscard]] std::size_t size() const { return acks_.size() + body_.size() - kHeadBytes; }
   [[nodiscard]] std::string encode(std::string_view transaction = {}) const;
+  // Returns the body without acknowledgements and without a transaction, which needs no copy.
+  [[nodiscard]] std::string_view messages_only() const { return body_; }
 
  private:
+  static constexpr std::size_t kHeadBytes = 2;  // the lengths of those two parts
+
   std::string acks_;
-  std::string sections_;
+  std::string body_ = std::string(kHeadBytes, '\0');
   std::size_t count_ = 0;
   // The last section, if further messages may join it.
   std::string open_list_;

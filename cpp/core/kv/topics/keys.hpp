@@ -48,6 +48,8 @@ struct TopicKeys {
   [[nodiscard]] std::string expiry_prefix() const { return prefix + "expiry/"; }
   // While it exists, a topic without readers has finished all its messages (finished.hpp).
   [[nodiscard]] std::string transient_key() const { return prefix + "transient"; }
+  // The conversion puts it if the retention is the one that ZeroMQ fronts of 0.6.0 chose.
+  [[nodiscard]] std::string former_default_key() const { return prefix + "former_default"; }
   // The places of named subscribers are outside of `prefix`.
   [[nodiscard]] std::string subscribers_prefix() const {
     return std::string(topic_of(prefix)) + "#subscriber/";

@@ -62,7 +62,7 @@ void drop_parts(WriteTransaction& writes, const TopicKeys& topic, Revision messa
   writes.remove({key});
 }
 
-void drop_expired_upload(WriteTransaction& writes, std::string_view key) {
+void drop_abandoned_part(WriteTransaction& writes, std::string_view key) {
   if (topic_of(key).empty()) return;
   const TopicKeys topic(topic_of(key));
   const Revision part = number_in(key);

@@ -3,7 +3,7 @@
 // The client first appends the *parts* to the topic's second run list, TopicKeys::parts_prefix().
 // Each gets a number, and a key `upload/P` with a time to live. It then appends a small message
 // that lists those numbers, the *manifest*. That replaces the keys `upload/P` by `large/N`, and
-// from then on the parts are dropped with the message. A part whose key expires first is dropped
+// from then on the parts are dropped with the message. A part whose key goes first is dropped
 // then. So readers see the whole message or nothing, and pruning, carries and backups treat parts
 // as they treat messages.
 //
@@ -39,7 +39,7 @@ struct Manifest {
 void adopt_parts(WriteTransaction& writes, const TopicKeys& topic, Revision message,
                  std::string_view manifest);
 void drop_parts(WriteTransaction& writes, const TopicKeys& topic, Revision message);
-// Drops the part if this expired key is an `upload/P`. It changes no key.
-void drop_expired_upload(WriteTransaction& writes, std::string_view key);
+// Drops the part if this expired or deleted key is an `upload/P`. It changes no key.
+void drop_abandoned_part(WriteTransaction& writes, std::string_view key);
 
 }  // namespace paxledger::kv

@@ -51,6 +51,12 @@ Revision dropped_through(const Tree& tree, RunWriter& topic, Revision revision) 
   return std::max(through, lowest.value_or(Revision(0)));
 }
 
+// A user may have named the same. So only a front that serves the topic replaces it.
+bool is_former_default(const Retention& retention) {
+  constexpr std::uint64_t kKeptByFronts = 1000;
+  return retention.keep == kKeptByFronts && retention.keep_for_ms == 0 && !retention.until_acked;
+}
+
 void end_topic(WriteTransaction& writes, RunWriter& topic) {
   const TopicKeys& keys = topic.keys();
   RunSummary history = RunList(writes.tree(), keys.prefix).summary();
@@ -60,6 +66,7 @@ void end_topic(WriteTransaction& writes, RunWriter& topic) {
   topic.set_history(history);
   writes.remove(Keys::of(KeyRange::of_prefix(as_keys::time_prefix(keys))));
   if (topic.retention().is_default) writes.put(keys.retention_key(), Retention().encode());
+  if (is_former_default(topic.retention())) writes.put(keys.former_default_key(), "true");
   // An acknowledgement during the conversion has not found its message.
   if (topic.retention().until_acked) topic.sweep_from(Revision(1));
 }
