@@ -26,6 +26,8 @@ _PRIORITIES = (0, 3, 6, 9)  # As with Redis, 0 is the most urgent, and others ar
 # delays alone would be late by the length of each outage.
 _ETA_LEAD_S = 60
 _DELAY_MAX_S = 365 * 86400
+# The cluster cannot keep a larger message back, so such a task waits in its worker.
+_DELAYED_BYTES_MAX = 2_080_000
 _EARLIEST_ZONE = timezone(timedelta(hours=14))
 # Each remembered id takes memory in the nodes. This covers Celery's default of three retries.
 _TIMEOUTS_PER_ID = 6
@@ -108,8 +110,10 @@ class Queue:
 def publication_for(store: Store, queue: str, envelope: Envelope, priority: int) -> Publication:
     """Return a message for a queue. The priority is 0 to 9."""
     topic = _topic_of(store, queue, priority)
-    delay = _delay_until(envelope["headers"].get("eta"))
-    return Publication(store, topic, pack(envelope), delay, describe(envelope))
+    data = pack(envelope)
+    can_wait = len(data) <= _DELAYED_BYTES_MAX
+    delay = _delay_until(envelope["headers"].get("eta")) if can_wait else None
+    return Publication(store, topic, data, delay, describe(envelope))
 
 
 @functools.lru_cache(_CACHED_TOPICS_MAX)

@@ -219,11 +219,12 @@ def test_send_refuses_what_would_not_be_atomic(shop, silent):
         send(shop.db, shop.s("add", 1, 2))
 
 
-def test_a_task_may_have_nearly_two_mebibytes(shop, connection):
-    shop.s("note", "x" * 2_000_000).delay()
-    assert arguments(connection) == [["x" * 2_000_000]]
-    with pytest.raises(paxledger.TooLarge, match="cannot send the task note: .*2097152"):
-        shop.s("note", "x" * 2_100_000).delay()
+@pytest.mark.parametrize("countdown", [None, 3600])
+def test_a_task_may_have_nearly_64_mebibytes(shop, connection, countdown):
+    shop.s("note", "x" * 5_000_000).apply_async(countdown=countdown)
+    assert arguments(connection) == [["x" * 5_000_000]]
+    with pytest.raises(paxledger.TooLarge, match="cannot send the task note: .*67108864"):
+        shop.s("note", "x" * (64 << 20)).apply_async(countdown=countdown)
 
 
 def test_what_is_not_a_message_becomes_a_dead_letter(shop, connection):

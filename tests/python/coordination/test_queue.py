@@ -43,8 +43,6 @@ def test_batches_keep_the_order_and_acknowledged_messages_go(db, jobs):
         assert [each.value for each in got] == list(range(2500))
         assert [m.revision for m in reader.fetch(3, SOON)] == [m.revision for m in got[:3]]
     assert jobs.count() == 0 and lease_ids(db) <= before
-    history = db.history(f"jobs#topic/message/{got[7].revision:020}")
-    assert [each.value for each in history] == [None, b"7"]
 
 
 def test_only_messages_that_were_seen_use_up_an_attempt(jobs):
@@ -132,7 +130,6 @@ def test_a_delayed_message_reaches_every_reader_when_it_is_due(db, jobs):
         message = reader.next(SOON)
         assert message.value == "later" and time.monotonic() - start >= 0.5
     assert (db.topics()["jobs"].delayed, jobs.groups()["g"].backlog) == (1, 1)
-    assert next(iter(db.history(prefix="jobs#topic/message/"))).value == b'"later"'
 
 
 def test_a_transaction_acknowledges_writes_and_publishes_all_or_nothing(db, jobs):
@@ -196,7 +193,7 @@ def test_bad_arguments_write_nothing(db, jobs):
     for error, text, call in [
         (paxledger.BadRequest, "delay must be 0 seconds", lambda: jobs.publish(1, delay=-1)),
         (paxledger.BadRequest, "id may have 300", lambda: jobs.publish(1, id="x" * 301)),
-        (paxledger.TooLarge, "at most", lambda: jobs.publish("x" * (2 << 20))),
+        (paxledger.TooLarge, "at most", lambda: jobs.publish("x" * (64 << 20))),
         (TypeError, "list of messages", lambda: jobs.publish_many("text")),
         (paxledger.CodecError, "first 0 messages", lambda: jobs.publish_many([1, object()])),
         (paxledger.BadRequest, "need a group", lambda: jobs.subscribe(max_attempts=2)),

@@ -63,6 +63,18 @@ def test_a_job_that_dies_after_the_duration_fails() -> None:
     assert report.cause == "ZeroDivisionError" and "killed job 1 of 'jobs'" in report.reason
 
 
+def test_a_job_that_dies_in_a_batch_fails() -> None:
+    def fetch(db: paxledger.Client) -> None:
+        db.topic("jobs").publish_many([1, 1, 0, 1, 1])
+        with db.topic("jobs").subscribe("g", max_attempts=1) as member:
+            batch = member.fetch(5)
+            batch.pop(2).release(error=ZeroDivisionError())
+            member.ack(batch)
+
+    report = check(fetch, duration=0.1)
+    assert report.cause == "ZeroDivisionError" and "killed job 3 of 'jobs'" in report.reason
+
+
 def test_a_rejection_and_a_retry_that_succeeds_are_ok() -> None:
     def work(db: paxledger.Client) -> None:
         def handle(job: paxledger.Message) -> None:
