@@ -232,7 +232,7 @@ void Holdings::send_reply(const std::shared_ptr<Message>& message, const Client:
     } else if (outcome.code == ErrorCode::compare_failed ||
                outcome.reason == Reason::results_lost) {
       outcome = {.value = SharedBytes(std::string(sizeof(Revision), '\0')), .count = 1};
-    } else if (is_out_of_room(outcome.reason)) {
+    } else if (is_lack_of_room(outcome.reason)) {
       without_room_ = message;
       message->resend_at_ = background_->now() + kPauseWithoutRoom;
     }

@@ -57,11 +57,6 @@ struct MemberSettings {
   bool keeps_overdue = false;
 };
 
-// Returns whether the cluster has refused a write because of one of its limits for space.
-[[nodiscard]] constexpr bool is_out_of_room(Reason reason) {
-  return reason == Reason::data_limit || reason == Reason::message_limit;
-}
-
 // Callers hold the lock of the Background. Only settle() takes it itself.
 //
 // Invariants:

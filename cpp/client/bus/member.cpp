@@ -235,14 +235,15 @@ bool Member::accept(const Outcome& outcome) {
 Member::Next Member::handle_failure(const Outcome& outcome) {
   if (background_->client() == nullptr) return Next::proceed;         // The loop ends the fetches.
   if (outcome.reason == Reason::unknown_lease) return Next::proceed;  // Retry with a new lease.
-  if (is_out_of_room(outcome.reason) && count_max_ > 1) {
+  if (is_lack_of_room(outcome.reason) && count_max_ > 1) {
     count_max_ = (std::min(count_max_, kv::kMessagesAtOnceMax) + 9) / 10;
     return Next::proceed;
   }
   const bool may_retry = is_retryable(outcome.code) || outcome.code == ErrorCode::session_expired ||
                          outcome.reason == Reason::block_read_too_much;
   // Jobs that end make room, so a worker waits at the data limit.
-  const bool waits_for_room = is_out_of_room(outcome.reason) && holdings_->settings.concurrency > 0;
+  const bool waits_for_room =
+      is_lack_of_room(outcome.reason) && holdings_->settings.concurrency > 0;
   note_busy();
   // A cluster that answers so is up. It may be converting the topic, or about to be upgraded.
   const bool is_not_ready =

@@ -270,27 +270,30 @@ Async<Outcome> Attempt::commit_or_back_off(Client& client) {
   if (is_outdated_) co_return co_await back_off(client);
   std::optional<Commit> prepared = prepare_commit();
   if (!prepared) co_return Outcome();
+  Outcome outcome = co_await send(client, *prepared);
+  const bool has_conflict = outcome.ok() && kv::choices_of(outcome.value.view()).starts_with('\0');
+  if (has_conflict) outcome = co_await back_off(client);
   AttemptMessages& messages = prepared->messages;
-  Result<kv::AppendWriter> appended = co_await messages.prepare(client, call_);
-  if (!appended) co_return Outcome::of(appended.error());
-  prepared->terms.messages = std::move(*appended);
-  const auto send = [&](const Written& done) {
-    client::commit(client, std::move(prepared->transaction), prepared->terms, call_, done);
-  };
-  const ReceiptOutcome end = co_await result_of<ReceiptOutcome>(send);
-  if (end.put.reason == Reason::message_not_held)
-    co_return Outcome::of(messages.explain_loss(end.put));
-  if (!end.put.ok()) co_return end.put;
-  const bool has_conflict = kv::choices_of(end.put.value.view()).starts_with('\0');
-  if (!has_conflict) {
-    messages.note_committed();
-    co_return end.put;
-  }
-  {
+  if (needs_another(outcome)) {
     const std::lock_guard lock(mutex_);
     messages_ = std::move(messages);  // They now have their manifests, for next().
+  } else {
+    if (outcome.ok()) messages.note_committed();
+    if (!outcome.outcome_unknown) messages.discard_unused_parts(client, outcome.ok());
   }
-  co_return co_await back_off(client);
+  co_return std::move(outcome);
+}
+
+Async<Outcome> Attempt::send(Client& client, Commit& prepared) const {
+  Result<kv::AppendWriter> messages = co_await prepared.messages.prepare(client, call_);
+  if (!messages) co_return Outcome::of(messages.error());
+  prepared.terms.messages = std::move(*messages);
+  const auto start = [&](const Written& done) {
+    client::commit(client, std::move(prepared.transaction), prepared.terms, call_, done);
+  };
+  ReceiptOutcome end = co_await result_of<ReceiptOutcome>(start);
+  if (end.put.reason != Reason::message_not_held) co_return std::move(end.put);
+  co_return Outcome::of(prepared.messages.explain_loss(end.put));
 }
 
 Async<Outcome> Attempt::back_off(Client& client) const {

@@ -80,6 +80,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   Async<Result<Entries>> read_keys(Client& client, std::vector<std::string> keys);
   Async<Result<Entries>> read_range(Client& client, Query query);
   Async<Outcome> commit_or_back_off(Client& client);
+  Async<Outcome> send(Client& client, Commit& prepared) const;
   // Waits for a random time, and then asks for another attempt. Fails if no time is left.
   Async<Outcome> back_off(Client& client) const;
   [[nodiscard]] Error note_failure(const Error& error);

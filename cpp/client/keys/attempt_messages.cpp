@@ -56,7 +56,7 @@ void AttemptMessages::publish(const kv::Publication& message) {
                         message.delay_ms, std::string(message.id), message.id_ms, is_large});
 }
 
-// Returns "" if the run before has not uploaded this message. No two messages may share parts.
+// Returns "" if no earlier run has uploaded this message. No two messages may share parts.
 std::string AttemptMessages::take_manifest_of(const Outgoing& message) {
   const auto same = std::ranges::find_if(uploaded_before_, [&](const Outgoing& each) {
     return each.topic == message.topic && each.value == message.value;
@@ -102,8 +102,18 @@ void AttemptMessages::note_committed() const {
   for (const auto& [key, each] : acknowledged_) each.committed();
 }
 
+void AttemptMessages::discard_unused_parts(Client& client, bool has_committed) const {
+  for (const Outgoing& each : uploaded_before_) discard_parts(client, each.topic, each.manifest);
+  for (const Outgoing& each : published_) {
+    // A message with an id may have been a duplicate.
+    const bool is_adopted = has_committed && each.id.empty();
+    if (!each.manifest.empty() && !is_adopted) discard_parts(client, each.topic, each.manifest);
+  }
+}
+
 AttemptMessages AttemptMessages::for_next_run() const {
   AttemptMessages next;
+  next.uploaded_before_ = uploaded_before_;
   for (const Outgoing& each : published_) {
     if (!each.manifest.empty()) next.uploaded_before_.push_back(each);
   }

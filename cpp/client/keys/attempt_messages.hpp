@@ -33,6 +33,8 @@ class AttemptMessages {
   // Returns the error for the program, if the cluster has said Reason::message_not_held.
   [[nodiscard]] Error explain_loss(const Outcome& refused) const;
   void note_committed() const;
+  // Frees the uploaded parts that no message has adopted. Call it when no further run follows.
+  void discard_unused_parts(Client& client, bool has_committed) const;
   // Returns an empty one for the next run, which need not upload the same message again.
   [[nodiscard]] AttemptMessages for_next_run() const;
 
@@ -52,7 +54,7 @@ class AttemptMessages {
 
   std::map<std::pair<Revision, Revision>, Acknowledgement> acknowledged_;  // by token and number
   std::vector<Outgoing> published_;
-  std::vector<Outgoing> uploaded_before_;  // by the run before this one
+  std::vector<Outgoing> uploaded_before_;  // by earlier runs
   std::size_t small_bytes_ = 0;
   std::size_t large_bytes_ = 0;
   Result<void> fits_;
