@@ -122,6 +122,8 @@ void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
       link.queue.pop_front();
       divert(id, *wanted, now);
     } else {
+      if (auto* const watch = std::get_if<wire::WatchRequest>(&request->body))
+        watch->knows_runs = !link.needs_old_watches;
       if (!link.send(id, *request, packet, now)) break;
       link.queue.pop_front();
       if (request->attempts > 0) ++counters_.retries;
@@ -261,6 +263,10 @@ void Dispatcher::take_value(std::size_t endpoint, std::uint64_t id, wire::ValueR
       return fail(id, std::move(meaning.error), now);
     case Kind::refusal:
       return refused(id, reply.code, now);
+    case Kind::other_form:
+      links_[endpoint].needs_old_watches = reply.reason == Reason::node_too_old;
+      request.next_endpoint = endpoint;
+      [[fallthrough]];
     case Kind::inability:
       end_attempt(request);
       return dispatch(id, now);

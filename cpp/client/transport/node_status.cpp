@@ -83,6 +83,11 @@ class StatusReader {
     field("cluster", out.cluster);
   }
 
+  void read_fields(NodeStatus::TopicUpgrade& out) const {
+    field("stage", out.stage);
+    field("old_clients", out.old_clients);
+  }
+
   void read_fields(NodeStatus::Hole& out) const {
     field("part", out.part);
     field("state", out.state);
@@ -200,6 +205,7 @@ class StatusReader {
     field("cluster", out.cluster);
     field("version", out.version);
     field("peer_protocol", out.peer_protocol);
+    field("topic_upgrade", out.topic_upgrade);
     field("signing_key", out.signing_key);
     field("uptime_s", out.uptime_s);
     field("counters", out.counters);

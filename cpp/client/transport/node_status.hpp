@@ -137,6 +137,11 @@ struct NodeStatus : NodeBasics {
       return std::max(reserve_bytes / 2, std::uint64_t{32} << 20);
     }
   };
+  // What keeps the node from serving the topics of cluster version 6.
+  struct TopicUpgrade {
+    std::string stage;  // "listening", "held" or "converting"; empty if nothing does
+    std::vector<std::string> old_clients;
+  };
   struct Counters {
     std::uint64_t log_syncs = 0;
     std::uint64_t files_repaired = 0;
@@ -156,6 +161,7 @@ struct NodeStatus : NodeBasics {
   std::string cluster;
   std::optional<std::string> version;
   std::uint64_t peer_protocol = 0;
+  TopicUpgrade topic_upgrade;
   std::string signing_key;
   double uptime_s = 0;
   Counters counters;

@@ -222,10 +222,15 @@ struct DirectoryRaised {
   Version version;
 };
 
+// Clients of this node need the lowest cluster version, or no longer do. Not held at the start.
+struct VersionHeld {
+  bool is_held = false;
+};
+
 using Input = std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired,
                            BlocksLoaded, BlocksSynced, DiskChanged, VotersWanted, NodesChanged,
                            HandOver, StateHashed, SnapshotsChanged, SnapshotLoaded, SnapshotStored,
-                           ConnectionClosed, LinkBusy, DirectoryRaised, SnapshotWanted,
+                           ConnectionClosed, LinkBusy, DirectoryRaised, VersionHeld, SnapshotWanted,
                            OwnBlocksFound, LeadWanted, SlotWanted, CleanupWanted>;
 
 // --- outputs --------------------------------------------------------------------------------

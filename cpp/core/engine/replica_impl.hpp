@@ -285,10 +285,15 @@ class Replica::Impl {
 
   // --- versions and the log positions of peers (replica_versions.cpp) ---
   void on(DirectoryRaised& input);
+  void on(VersionHeld& input) { gate_.hold(input.is_held); }
   void hear_standing(paxos::Member from, const paxos::Heartbeat& heartbeat);
   void watch_versions();
   void propose_version();
-  void add_lowest_version(std::vector<SharedBytes>& commands) const;
+  void add_first_version(Version first, std::vector<SharedBytes>& commands) const;
+  // Proposes the next step that turns the keys of messages into runs.
+  void propose_conversion();
+  // Answers the command, and returns true, if topic_gate.hpp refuses it.
+  [[nodiscard]] bool refuse_for_topics(const Origin& origin, const kv::Command& command);
   // Answers the command, and returns true, if it needs a higher version.
   [[nodiscard]] bool refuse_for_version(const Origin& origin, const kv::Command& command);
   [[nodiscard]] Version version() const { return applied_.store().version(); }

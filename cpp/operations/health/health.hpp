@@ -58,7 +58,7 @@ struct Health {
   std::vector<UnlistedVoter> unlisted;
   std::vector<Problem> attention;     // the worst first
   std::uint32_t cluster_version = 0;  // 0: no node answered
-  std::string version_text;           // one sentence on it, or empty
+  std::string version_text;           // what `status` says of it, or empty
   std::string verdict;                // one sentence on writes and failures
   std::string advice;                 // one sentence on `attention`
   std::uint64_t data_bytes_max = 0;

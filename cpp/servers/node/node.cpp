@@ -142,6 +142,7 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
   start_replica(std::move(std::get<NodeStorage::Opened>(opened)));
   service_.emplace(configuration_, *replica_, counters_, *clients_);
   now_ = applied_at_ = monotonic_now();
+  service_->old_clients().listen(now_);
   update_nodes();
   const config::NodeEntry own = configuration_.listening(self_);
   logging::info("node {} of cluster \"{}\" listens: peers {}, clients {}, http {}", self_.value(),
@@ -157,6 +158,7 @@ void Node::start_replica(NodeStorage::Opened opened) {
   log_writes_ = LogWrites();
   peer_log_positions_.on_disk = opened.recovered.sightings;
   room_.reported = {};
+  is_version_held_ = false;
   repairs_.first_missing = opened.recovered.applied.height().next();
   const storage::Identity& identity = storage_->identity();
   peers_->set_incarnation(identity.incarnation);
@@ -247,6 +249,7 @@ void Node::poll_once() {
   if (is_reopening()) return poll_while_reopening(ready);
 
   notice_deletion();
+  report_old_clients(out);
   if (std::exchange(node_list_.has_changed, false)) {
     replica_->step(engine::NodesChanged{configuration_.node_ids()}, now_, out);
   }
@@ -302,6 +305,12 @@ void Node::report_disk_state(engine::Output& out) {
   }
   room_.reported = state;
   replica_->step(state, now_, out);
+}
+
+void Node::report_old_clients(engine::Output& out) {
+  const bool is_held = service_->old_clients().holds_version(replica_->applied().store(), now_);
+  if (std::exchange(is_version_held_, is_held) != is_held)
+    replica_->step(engine::VersionHeld{is_held}, now_, out);
 }
 
 void Node::stop_for_version(Version unknown) {

@@ -146,6 +146,7 @@ class Node {
   void release_durable(engine::Output& out);
   void sign(engine::StateCopy copy);
   void report_disk_state(engine::Output& out);
+  void report_old_clients(engine::Output& out);
   void stop_for_version(Version unknown);
   void store_peer_log_positions();
   void begin_to_stop(engine::Output& out);
@@ -231,7 +232,8 @@ class Node {
   void refuse_reads_if_stalled();
   void begin_reads(engine::Output& out);
   void serve(net::ConnectionId connection, const wire::ChainRequest& request);
-  void serve(net::ConnectionId connection, const wire::AdminRequest& request);
+  void serve(net::ConnectionId connection, std::string_view key, const wire::AdminRequest& request);
+  void answer_status(net::ConnectionId connection, std::string_view key, std::uint64_t id);
   void change_voters(net::ConnectionId connection, const wire::AdminRequest& request);
   void move_lead(net::ConnectionId connection, const wire::AdminRequest& request);
   void audit_history(net::ConnectionId connection, const wire::AdminRequest& request);
@@ -289,6 +291,7 @@ class Node {
   BlockReads block_reads_;
   std::set<RequestKey> reads_in_block_thread_;  // Their clients still wait for an answer.
   AdminWork admin_;
+  bool is_version_held_ = false;  // as last reported to the replica
 
   LogPacers pacers_;
   std::optional<Shutdown> shutdown_;

@@ -201,6 +201,7 @@ Report Node::report() const {
   }
   report.mirror = MirrorReport::of(replica_->applied().store().tree(), os::wall_now());
   report.lost_writes = repairs_.lost_writes;
+  report.topic_upgrade = service_->old_clients().upgrade(replica_->applied().store(), now_);
   if (report.status.repairing) report.damage = repairs_.damage;
   report.counters = counters_;
   const net::PeerTransport& peers = *peers_;

@@ -67,6 +67,7 @@ void Link::hang_up() {
 }
 
 void Link::forget_connection() {
+  needs_old_watches = false;
   other_cluster.clear();
   queue.clear();
   cluster = ClusterCheck();

@@ -59,6 +59,13 @@ bool lacks_history(const wire::ValueReply& reply, const Request& request) {
   return reads_the_past(request) && (reply.code == ErrorCode::pruned || is_left_over);
 }
 
+// A node of 0.6.0 lacks the new form. A newer one takes the old form for that of an old client.
+bool needs_other_form(const wire::ValueReply& reply, const Request& request) {
+  const auto* const watch = std::get_if<wire::WatchRequest>(&request.body);
+  return watch != nullptr &&
+         reply.reason == (watch->knows_runs ? Reason::node_too_old : Reason::client_too_old);
+}
+
 bool is_inability(const wire::ValueReply& reply, const Request& request) {
   return reply.reason == Reason::node_too_old || lacks_history(reply, request);
 }
@@ -126,6 +133,11 @@ ReplyMeaning interpret_reply(wire::ValueReply& reply, Request& request, std::siz
   request.answers.leader = reply.leader;
   if (reply.code == ErrorCode::ok) return {ReplyMeaning::Kind::result};
   if (says_kind_is_unknown(reply)) reply.reason = Reason::node_too_old;
+  if (needs_other_form(reply, request)) {
+    using Kind = ReplyMeaning::Kind;
+    if (request.unanswered > 0) --request.unanswered;
+    return {is_sent_to(request, endpoint) ? Kind::other_form : Kind::outdated};
+  }
   if (is_inability(reply, request)) return interpret_inability(reply, request, endpoint, link);
   return interpret_error(reply, request, endpoint, link);
 }

@@ -26,6 +26,7 @@ struct ReplyMeaning {
     failure,          // The request ends with `error`.
     refusal,          // The request must be tried again.
     inability,        // The node cannot serve the request, but another one may.
+    other_form,       // The node needs the other form of a watch (WatchRequest::knows_runs).
     expired_session,  // The node does not know the request's session.
   };
 

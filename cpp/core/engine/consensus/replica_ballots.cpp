@@ -250,7 +250,7 @@ void Replica::Impl::propose_recovered() {
     } else if (leader_->next_slot() == Slot(1)) {
       // Nodes that join later learn the voters from it.
       std::vector<SharedBytes> commands{encode_change(first_)};
-      add_lowest_version(commands);
+      add_first_version(gate_.of_new_cluster(), commands);
       propose_batch(commands);
     } else {
       propose_batch({});

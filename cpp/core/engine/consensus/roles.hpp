@@ -34,6 +34,8 @@ struct Leadership : paxos::Leader {
   Slot checkpoint_proposed;
   Slot version_proposed;
   Slot expiry_proposed;
+  Slot conversion_proposed;
+  bool is_converted = false;  // No topic has the form with keys any more.
   Slot cleanup_proposed;
   std::optional<SharedBytes> cleanup;  // of CleanupWanted, until it is proposed
 
@@ -47,7 +49,7 @@ struct Leadership : paxos::Leader {
     const auto time = std::chrono::duration_cast<std::chrono::microseconds>(led_for);
     return {wall, ballot().round, ballot().node, static_cast<std::uint64_t>(time.count())};
   }
-  // An exploration has no leases and no upkeep.
+  // An exploration has no leases, no upkeep and no topics.
   void hash_into(StateHasher& hasher, const LogProgress& log) const {
     Leader::hash_into(hasher);
     hasher.add(batch_wait, batch_leaves_at, checkpoint_proposed, version_proposed,

@@ -25,15 +25,15 @@ Version VersionGate::highest_cluster() const {
 std::optional<Version> VersionGate::raise_directory(Version cluster,
                                                     const paxos::Election& election, Instant now) {
   if (requested_ >= program_) return std::nullopt;
-  Version allowed = allowed_;
+  Version by_all = allowed();
   for (const auto& [node, heard] : election.peers()) {
     // A node that is down may come back with its old program.
     const bool is_up = election.hears(node, now) && !election.is_closed(node);
     const auto peer = peers_.find(node);
     const bool is_known = is_up && peer != peers_.end();
-    allowed = std::min(allowed, is_known ? peer->second.versions.allowed : kFirstVersion);
+    by_all = std::min(by_all, is_known ? peer->second.versions.allowed : kFirstVersion);
   }
-  const Version wanted = std::min(program_, std::max({allowed, cluster, highest_cluster()}));
+  const Version wanted = std::min(program_, std::max({by_all, cluster, highest_cluster()}));
   if (wanted <= requested_) return std::nullopt;
   return requested_ = wanted;
 }
@@ -55,9 +55,15 @@ Version VersionGate::directory_of(paxos::Member member) const {
   return is_known ? peer->second.versions.directory : kFirstVersion;
 }
 
+Version VersionGate::of_new_cluster() const {
+  Version lowest = allowed();
+  for (const auto& [node, peer] : peers_) lowest = std::min(lowest, peer.versions.allowed);
+  return std::max(lowest, kVersionMin);
+}
+
 Version VersionGate::agreed(const paxos::Membership& membership,
                             const paxos::Election& election) const {
-  Version lowest = std::min(allowed_, directory_);
+  Version lowest = std::min(allowed(), directory_);
   for (const auto& [node, heard] : election.peers()) {
     const auto peer = peers_.find(node);
     if (peer == peers_.end()) return kFirstVersion;
@@ -89,7 +95,11 @@ std::string VersionGate::obstacle(NodeId node, Version version, const paxos::Ele
     versions = peer->second.versions;
   }
   if (versions.program < version) return "runs an older program";
-  return versions.allowed < version ? "holds it back with cluster_version" : "";
+  if (versions.allowed >= version) return "";
+  // A heartbeat does not say which of the two it is.
+  if (node != self_) return "holds it back with cluster_version, or for clients of 0.6.0";
+  return allowed_ < version ? "holds it back with cluster_version"
+                            : "holds it back for clients of 0.6.0";
 }
 
 Error VersionGate::refusal(const kv::Need& need, Version cluster, const paxos::Election& election,
@@ -114,7 +124,7 @@ Error VersionGate::refusal(const kv::Need& need, Version cluster, const paxos::E
 }
 
 void VersionGate::hash_into(StateHasher& hasher) const {
-  hasher.add(directory_, requested_, peers_.size());
+  hasher.add(directory_, requested_, is_held_, peers_.size());
   for (const auto& [node, peer] : peers_) {
     const auto& [program, allowed, directory, cluster] = peer.versions;
     hasher.add(node, peer.incarnation, program, allowed, directory, cluster);

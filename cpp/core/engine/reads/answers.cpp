@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/engine/membership/topic_gate.hpp"
 #include "core/engine/reads/gap_check.hpp"
 #include "core/kv/commands/origin.hpp"
 #include "core/kv/transactions/evaluation.hpp"
@@ -73,8 +74,10 @@ Answers::Missing Answers::answer(const ClientRead& read, const Step& step) {
 
 Answers::Missing Answers::answer_now(const ClientRead& read, bool has_checkpoint,
                                      const Step& step) {
-  if (const auto known = check_gaps(read, step.applied.store()); !known) {
-    const Error& error = known.error();
+  Result<void> allowed = check_topic_use(read, step.applied.store());
+  if (allowed) allowed = check_gaps(read, step.applied.store());
+  if (!allowed) {
+    const Error& error = allowed.error();
     step.reply(read.request, kv::CommandResult{.code = error.code, .reason = error.reason},
                error.message);
     return std::nullopt;

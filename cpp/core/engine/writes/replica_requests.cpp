@@ -52,7 +52,7 @@ void Replica::Impl::answer_or_add(Origin origin, SharedBytes bytes, Instant expi
   if (const auto result = applied_.store().known_result(command->session, command->sequence)) {
     return answer(origin, *result, {});
   }
-  if (refuse_for_version(origin, *command)) return;
+  if (refuse_for_version(origin, *command) || refuse_for_topics(origin, *command)) return;
   if (leader_ && is_disputed()) return refuse(origin, ErrorCode::repairing, repair_reason());
   if (full_disks() > 0) return refuse(origin, ErrorCode::overloaded, describe_full_disks());
   if (requests_.is_full() || (leader_ && requests_.queue_is_full())) {
@@ -75,6 +75,7 @@ void Replica::Impl::propose_queued() {
   if (change_.next()) return propose_change();
   propose_checkpoint();
   propose_version();
+  propose_conversion();
   propose_for_leases();
   propose_cleanup();
   if (requests_.queued() == 0) leader_->batch_wait.on_empty(!leader_->window().empty());

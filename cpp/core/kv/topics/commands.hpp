@@ -35,8 +35,9 @@ inline constexpr std::size_t kLabelBytesMax = 300;  // of an id, an error, or th
 // command that stores a message has room for this.
 inline constexpr std::size_t kStoredMessageBytesMax = kValueBytesMax - 36;
 
+// Below that version, the refusal lets clients wait for the upgrade to end.
 [[nodiscard]] inline Need need_of_runs() {
-  return {kRunsVersion, "this use of topics"};
+  return {kRunsVersion, "this use of topics", ErrorCode::overloaded};
 }
 
 // The members that the commands share. Each command has a struct that encodes its `body`.

@@ -6,6 +6,7 @@
 #include "core/kv/runs/published.hpp"
 #include "core/kv/topics/finished.hpp"
 #include "core/kv/topics/large_messages.hpp"
+#include "core/kv/topics_as_keys/conversion.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -129,11 +130,15 @@ void RunWriter::store_added() {
 // --- dropping -----------------------------------------------------------------------------------
 
 bool RunWriter::keeps(Revision message) const {
-  return messages_.list().keeps(message);
+  return messages_.list().keeps(message) ||
+         first_unconverted(writes_.tree(), keys_, message) == message;
 }
 
 Revision RunWriter::first_message() const {
-  return messages_.list().first_in(kAllNumbers).value_or(Run()).first;
+  const auto run = messages_.list().first_in(kAllNumbers);
+  const auto key = first_unconverted(writes_.tree(), keys_, Revision(1));
+  if (!run) return key.value_or(Revision(0));
+  return std::min(run->first, key.value_or(run->first));
 }
 
 std::uint64_t RunWriter::drop(NumberRange range) {
@@ -209,6 +214,9 @@ bool RunWriter::trim_to_count(bool exactly) {
 }
 
 TopicWriter::Purged RunWriter::purge(NumberRange range) {
+  // The client asks again, and nodes let that request wait for the conversion.
+  if (is_converting(writes_.tree(), keys_.prefix))
+    return {.next = std::max(range.first, Revision(1))};
   const std::vector<GroupPlace> groups = groups_of(writes_.tree(), keys_, kPurgedGroupsMax);
   GivenMessages given = GivenMessages::in(writes_.tree(), keys_, groups, range);
   writes_.block_work().keys += given.work;

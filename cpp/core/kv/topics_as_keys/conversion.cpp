@@ -19,7 +19,8 @@ bool collect_messages(const Tree& tree, const TopicKeys& topic, ClusterTime now,
   NumberedWalk each(tree, topic.message_prefix());
   for (; each; each.advance()) {
     const std::string_view value = each.entry.value;
-    if (value.size() > kStoredMessageBytesMax) continue;  // No publish has made that key.
+    // No publish has made such a key. As a run, a number of the future would be given out twice.
+    if (value.size() > kStoredMessageBytesMax || each.number > each.entry.revision) continue;
     if (!runs.has_room(value.size(), bytes_goal)) return false;
     const auto mark = as_keys::time_mark_of(tree, topic, each.number);
     runs.add({.first = each.number,
@@ -38,17 +39,18 @@ Revision dropped_through(const Tree& tree, RunWriter& topic, Revision revision) 
   const std::optional<Run> oldest = list.first_in(kAllNumbers);
   // The newest time mark outlives all messages, so a topic without one has never had a message.
   if (!oldest && !as_keys::time_mark_of(tree, topic.keys(), kNumberMax)) return {};
+  const Revision before_oldest = oldest ? number_before(oldest->first) : revision;
   const bool may_be_full =
       retention.keep != 0 && (list.summary().count >= retention.keep || retention.until_acked);
-  Revision through;
-  if (may_be_full || retention.keep_for_ms != 0)
-    through = oldest ? number_before(oldest->first) : revision;
+  // An earlier retention may have dropped messages until the present one was set.
+  const Revision set_at = tree.find(topic.keys().retention_key()).value_or(Entry()).revision;
+  const Revision through =
+      may_be_full || retention.keep_for_ms != 0 ? before_oldest : std::min(before_oldest, set_at);
   if (!retention.until_acked) return through;
-  std::optional<Revision> lowest;
-  for (const GroupPlace& group : groups_of(tree, topic.keys(), kAckingGroupsMax)) {
-    if (group.cursor) lowest = std::min(*group.cursor, lowest.value_or(revision));
-  }
-  return std::max(through, lowest.value_or(Revision(0)));
+  Revision acknowledged = revision;
+  for (const GroupPlace& group : groups_of(tree, topic.keys(), kAckingGroupsMax))
+    acknowledged = std::min(acknowledged, group.cursor.value_or(revision));
+  return std::max(through, acknowledged);
 }
 
 // A user may have named the same. So only a front that serves the topic replaces it.
@@ -76,6 +78,12 @@ void end_topic(WriteTransaction& writes, RunWriter& topic) {
 bool is_converting(const Tree& tree, std::string_view prefix) {
   const auto next = tree.find(kConversionKey);
   return next && KeyRange::of_prefix(prefix).ends_after(next->value);
+}
+
+std::optional<Revision> first_unconverted(const Tree& tree, const TopicKeys& topic, Revision from) {
+  if (!is_converting(tree, topic.prefix)) return std::nullopt;
+  const NumberedWalk first(tree, topic.message_prefix(), from);
+  return first ? std::optional(first.number) : std::nullopt;
 }
 
 std::vector<SharedBytes> ConvertTopic::next_commands(const Tree& tree, const TopicIndex& topics,

@@ -7,6 +7,9 @@
 //
 // Open, held, delayed and dead messages keep their keys. A message with a time to live keeps the
 // time that it had left. A topic without a retention kept all messages, so it gets that retention.
+//
+// Some commands still reach a topic that has both forms: a Settle, a TendTopic, and any that a node
+// has accepted before the version rose. So RunWriter also counts the remaining keys as kept.
 #pragma once
 
 #include "core/kv/topics/carry.hpp"
@@ -18,6 +21,9 @@ inline constexpr std::string_view kConversionKey = "\xffpaxledger/state/conversi
 
 // Tells whether a topic whose keys begin with `prefix` may still have the form with keys.
 [[nodiscard]] bool is_converting(const Tree& tree, std::string_view prefix);
+// Returns the lowest number from `from` on whose message still waits for the conversion.
+[[nodiscard]] std::optional<Revision> first_unconverted(const Tree& tree, const TopicKeys& topic,
+                                                        Revision from);
 
 // Its body is that of a Carry. It converts each of those messages whose key still has that value.
 // Without a topic, it ends the conversion.

@@ -14,16 +14,13 @@
 namespace paxledger::wire {
 
 // Released programs refuse further fields, so a message that gained an option got a second kind.
-enum class Form : bool { basic, extended };
+enum class Form : std::uint8_t { basic, extended, with_runs };
 
 inline bool is_extended(const auto& /*message*/) {
   return false;
 }
 inline bool is_extended(const ChainRequest& m) {
   return m.with_outcomes;
-}
-inline bool is_extended(const WatchRequest& m) {
-  return m.is_turn;
 }
 inline bool is_extended(const LeasesRequest& m) {
   return !m.query.keys_from.empty();
@@ -35,10 +32,18 @@ inline bool is_extended(const ChainReply& m) {
   return m.outcomes.has_value();
 }
 
+inline Form form_of(const auto& message) {
+  return is_extended(message) ? Form::extended : Form::basic;
+}
+inline Form form_of(const WatchRequest& m) {
+  if (m.knows_runs) return Form::with_runs;
+  return m.is_turn ? Form::extended : Form::basic;
+}
+
 template <auto kind, class ItsMessage, Form form, class ItsFields>
 struct MessageRow {
   static constexpr auto kKind = kind;
-  static constexpr bool kIsExtended = form == Form::extended;
+  static constexpr Form kForm = form;
   using Message = ItsMessage;
   using Fields = ItsFields;
 };
@@ -83,6 +88,9 @@ inline constexpr auto kRequestTable = table_of(
         [](auto& m, auto f) { f(m.consistency, m.transaction, m.revision, m.is_page); }),
     row<RequestKind::scan, ScanRequest>(
         [](auto& m, auto f) { f(m.consistency, m.prefix, m.after, m.count_max, m.at); }),
+    row<RequestKind::watch_with_runs, WatchRequest, Form::with_runs>([](auto& m, auto f) {
+      f(m.query.range.from, m.query.range.to, m.query.from, m.query.previous, m.wait_ms, m.is_turn);
+    }),
     row<RequestKind::watch, WatchRequest>(kWatchFields),
     row<RequestKind::turn, WatchRequest, Form::extended>(kWatchFields),
     row<RequestKind::messages, MessagesRequest>([](auto& m, auto f) {

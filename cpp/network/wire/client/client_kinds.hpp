@@ -23,6 +23,7 @@ enum class RequestKind : std::uint8_t {
   lease_keys = 15,
   messages = 16,
   detailed_topics = 17,
+  watch_with_runs = 18,
 };
 enum class ReplyKind : std::uint8_t {
   value = 1,

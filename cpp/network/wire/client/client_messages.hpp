@@ -90,6 +90,8 @@ struct WatchRequest {
   kv::ChangeQuery query;
   std::uint32_t wait_ms = 0;
   bool is_turn = false;  // the range is that of a group, and it waits for a message to take
+  // The client knows that messages are not keys. Nodes of 0.6.0 lack this kind of request.
+  bool knows_runs = true;
 };
 
 // Waits up to `wait_ms` for messages. The value of the reply is a kv::MessagePage, and its revision

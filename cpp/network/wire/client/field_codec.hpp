@@ -32,8 +32,7 @@ class FieldWriter {
   template <class Row, class Message>
   void put_if_its_row(const Message& m, const auto&... head) {
     if constexpr (std::is_same_v<typename Row::Message, Message>) {
-      if (is_extended(m) == Row::kIsExtended)
-        put_array(typename Row::Fields(), m, Row::kKind, head...);
+      if (form_of(m) == Row::kForm) put_array(typename Row::Fields(), m, Row::kKind, head...);
     }
   }
 
@@ -117,7 +116,7 @@ class FieldReader {
       if (head.items != kHeadItems + sizeof...(fields)) this->fail_for_length();
       (this->get(fields), ...);
     });
-    complete(m, Row::kIsExtended);
+    complete(m, Row::kForm);
     return result;
   }
 
@@ -127,15 +126,18 @@ class FieldReader {
   }
 
   // complete() sets and checks what the fields alone do not say.
-  void complete(auto& /*message*/, bool /*extended*/) {}
-  void complete(WatchRequest& m, bool extended) { m.is_turn = extended; }
-  void complete(TopicsRequest& m, bool extended) { m.query.is_detailed = extended; }
-  void complete(ChainRequest& m, bool extended) {
-    m.with_outcomes = extended;
+  void complete(auto& /*message*/, Form /*form*/) {}
+  void complete(WatchRequest& m, Form form) {
+    m.knows_runs = form == Form::with_runs;
+    if (form == Form::extended) m.is_turn = true;
+  }
+  void complete(TopicsRequest& m, Form form) { m.query.is_detailed = form == Form::extended; }
+  void complete(ChainRequest& m, Form form) {
+    m.with_outcomes = form == Form::extended;
     m.bytes_max = std::min<std::uint32_t>(m.bytes_max, kChainReplyBytesMax);
   }
-  void complete(LeasesRequest& m, bool extended) {
-    if (extended && m.query.keys_from.empty()) in_.fail("the first key to name");
+  void complete(LeasesRequest& m, Form form) {
+    if (form == Form::extended && m.query.keys_from.empty()) in_.fail("the first key to name");
   }
 
   void get_array(auto fields_of, auto& m) {

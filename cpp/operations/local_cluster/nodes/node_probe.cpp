@@ -159,20 +159,24 @@ Result<void> NodeProbe::wait_for(const std::vector<NodeId>& nodes, Need need, Du
 }
 
 void NodeProbe::wait_for_version() const {
-  constexpr auto kRiseTimeout = seconds(3);
+  constexpr auto kRiseTimeout = seconds(6);
   const auto client = connect();
   if (!client || configuration().nodes_here().size() < configuration().nodes.size()) return;
   for (const auto until = Clock::now() + kRiseTimeout; Clock::now() < until;) {
     std::uint32_t allowed = UINT32_MAX;
     std::uint32_t reached = UINT32_MAX;
+    bool is_upgrading = false;
     for (const NodeId node : configuration().node_ids()) {
       const auto answer = context_.await((*client)->admin("status", {}, call_to(node)));
-      const auto versions = client::NodeStatus::parse(answer.value.view()).versions;
-      if (!versions) return;
-      allowed = std::min(allowed, versions->allowed);
-      reached = std::min(reached, versions->cluster);
+      const auto status = client::NodeStatus::parse(answer.value.view());
+      if (!status.versions) return;
+      const std::string& stage = status.topic_upgrade.stage;
+      is_upgrading = is_upgrading || stage == "converting" ||
+                     (stage == "listening" && !configuration().cluster_version);
+      allowed = std::min(allowed, status.versions->allowed);
+      reached = std::min(reached, status.versions->cluster);
     }
-    if (reached >= allowed || !context_.sleep()) return;
+    if ((reached >= allowed && !is_upgrading) || !context_.sleep()) return;
   }
 }
 

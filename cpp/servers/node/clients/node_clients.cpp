@@ -12,6 +12,7 @@
 #include "servers/node/clients/admin.hpp"
 #include "servers/node/clients/history_audit.hpp"
 #include "servers/node/node.hpp"
+#include "servers/node/service/access.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -44,7 +45,7 @@ void Node::drain_clients(engine::Output& out) {
         if (const auto* chain = std::get_if<wire::ChainRequest>(&request)) {
           serve(connection, *chain);
         } else {
-          serve(connection, std::get<wire::AdminRequest>(request));
+          serve(connection, key, std::get<wire::AdminRequest>(request));
         }
       });
   if (auto commands = service_->take_commands(); !commands.empty()) {
@@ -126,7 +127,8 @@ void Node::refuse_reads_if_stalled() {
   }
 }
 
-void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request) {
+void Node::serve(net::ConnectionId connection, std::string_view key,
+                 const wire::AdminRequest& request) {
   if (admin_.reply_bytes >= kAdminBytesPerPoll) {
     service_->refuse(connection, request.id,
                      Error{ErrorCode::overloaded, "too many admin requests at once"});
@@ -134,7 +136,7 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
   }
   if (is_deleted_ && answer_without_files(connection, request)) return;
   if (request.action == "status") {
-    answer_json(connection, request.id, status_json(report()));
+    answer_status(connection, key, request.id);
   } else if (request.action == "queue") {
     answer_json(connection, request.id, queue_json(replica_->queue(kQueueItemsMax)));
   } else if (request.action == "settings") {
@@ -159,14 +161,25 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
     note_backup(connection, request);
   } else if (request.action == "dismiss") {
     dismiss_lost_writes(connection, request);
+  } else if (request.action == "upgrade") {
+    service_->old_clients().ignore(now_);
+    answer_json(connection, request.id, "{}");
   } else {
     service_->refuse(
         connection, request.id,
         Error{ErrorCode::bad_request,
               "unknown action \"" + printable(request.action) +
                   "\", expected status, queue, settings, trace, verify, history, fault, "
-                  "faults, voters, lead, prune, prove, backup, dismiss, leader or pulse"});
+                  "faults, voters, lead, prune, prove, backup, dismiss, upgrade, leader or pulse"});
   }
+}
+
+void Node::answer_status(net::ConnectionId connection, std::string_view key, std::uint64_t id) {
+  Report status = report();
+  // The names of old clients have those of topics and users, which other users must not see.
+  const auto user = find_user(key, configuration_, replica_->applied().store(), cluster_time());
+  status.names_old_clients = !configuration_.has_keys() || (user && user->role == kv::Role::admin);
+  answer_json(connection, id, status_json(status));
 }
 
 void Node::change_voters(net::ConnectionId connection, const wire::AdminRequest& request) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <nlohmann/json.hpp>
 
@@ -35,6 +36,14 @@ Json sent_json(const Report& report, NodeId peer) {
     if (sent->second[type] != 0) json[paxos::kMessageNames[type]] = sent->second[type];
   }
   return json;
+}
+
+Json topic_upgrade_json(const Report& report) {
+  constexpr std::array kStages{"none", "listening", "held", "converting"};
+  const TopicUpgrade& upgrade = report.topic_upgrade;
+  if (upgrade.stage == TopicUpgrade::Stage::none) return nullptr;
+  return {{"stage", kStages.at(static_cast<std::size_t>(upgrade.stage))},
+          {"old_clients", report.names_old_clients ? Json(upgrade.old_clients) : Json::array()}};
 }
 
 Json versions_json(const paxos::Versions& versions) {
@@ -304,6 +313,7 @@ std::string status_json(const Report& report) {
   json["refused_users"] = report.refused_users;
   json["version"] = report.version;
   json["versions"] = versions_json(status.versions);
+  json["topic_upgrade"] = topic_upgrade_json(report);
   json["peer_protocol"] = wire::kPeerProtocolVersion;
   json["peers"] = Json::array();
   for (const engine::PeerStatus& peer : status.peers) {

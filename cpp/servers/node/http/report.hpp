@@ -18,6 +18,7 @@
 #include "servers/node/counters.hpp"
 #include "servers/node/http/mirror_report.hpp"
 #include "servers/node/resources.hpp"
+#include "servers/node/service/old_clients.hpp"
 #include "servers/node/storage/disk_growth.hpp"
 #include "servers/node/storage/reserve_watch.hpp"
 
@@ -56,6 +57,8 @@ struct Report {
   engine::Status status;
   std::string damage;  // found on disk and not repaired yet
   LostWrites lost_writes;
+  TopicUpgrade topic_upgrade;
+  bool names_old_clients = false;  // The reader of the report may see them.
   bool derives_history = false;
   bool directory_deleted = false;  // `status.disk_full` is then set too
   upkeep::Status upkeep;

@@ -151,6 +151,11 @@ std::optional<HistoryRead> ClientService::history_read(PastRead::Query query,
 void ClientService::answer_from_disk(const ClientBlockRead& read, Result<HistoryPage> page) {
   const auto request = pending_.take(read.request);
   if (!request || refuse_unread(request->connection, request->id)) return;
+  if (page && request->is_old_watch) {
+    const auto readable =
+        check_old_watch(std::get<kv::ChangePage>(*page), replica_->applied().store());
+    if (!readable) page = readable.error();
+  }
   if (!page) {
     Error error = page.error();
     // The higher codes are not part of the protocol. This one makes the client ask another node.

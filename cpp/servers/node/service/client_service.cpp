@@ -96,6 +96,7 @@ bool ClientService::take(net::ConnectionId connection, std::string_view key,
     refuse(connection, wire::id_of(request), admitted.error());
     return false;
   }
+  if (replica_->applied().store().version() < kv::kRunsVersion) note_if_old(key, request, moment);
   const auto take_kind = [&]<class Kind>(Kind& each) {
     const Call call{connection, each.id, key, moment.now, deadline_of(each.budget_ms, moment.now)};
     if constexpr (std::is_same_v<Kind, wire::ChainRequest>) {
@@ -110,6 +111,18 @@ bool ClientService::take(net::ConnectionId connection, std::string_view key,
     }
   };
   return std::visit(take_kind, request);
+}
+
+void ClientService::note_if_old(std::string_view key, const wire::ClientRequest& request,
+                                const Moment& moment) {
+  const kv::StateMachine& state = replica_->applied().store();
+  std::string name = OldClients::recognize(request, state);
+  if (name.empty()) return;
+  if (configuration_->has_keys()) {
+    if (const auto user = find_user(key, *configuration_, state, moment.cluster_time))
+      name += " (user " + printable(user->name) + ")";
+  }
+  old_clients_.note(std::move(name), moment.now);
 }
 
 void ClientService::take(const Call& call, wire::ExecuteRequest& request) {

@@ -28,6 +28,7 @@
 #include "network/wire/client/client_messages.hpp"
 #include "servers/node/counters.hpp"
 #include "servers/node/service/block_reads.hpp"
+#include "servers/node/service/old_clients.hpp"
 #include "servers/node/service/pending_requests.hpp"
 #include "servers/node/service/pulses.hpp"
 #include "servers/node/service/read_queue.hpp"
@@ -96,6 +97,8 @@ class ClientService {
   [[nodiscard]] bool refuse_unread(net::ConnectionId connection, std::uint64_t id);
 
   [[nodiscard]] const PendingRequests& pending() const { return pending_; }
+  [[nodiscard]] OldClients& old_clients() { return old_clients_; }
+  [[nodiscard]] const OldClients& old_clients() const { return old_clients_; }
   // Looks at every waiting request, so only the simulator calls it.
   void check_invariants() const;
 
@@ -136,6 +139,7 @@ class ClientService {
   // Errors: unauthorized; others, if another node may serve it.
   [[nodiscard]] Result<void> admit(std::string_view key, const wire::ClientRequest& request,
                                    const Moment& moment) const;
+  void note_if_old(std::string_view key, const wire::ClientRequest& request, const Moment& moment);
   void take(const Call& call, wire::ExecuteRequest& request);
   void take(const Call& call, wire::GetRequest& request);
   void take(const Call& call, wire::ScanRequest& request);
@@ -190,6 +194,7 @@ class ClientService {
   std::size_t poll_bytes_ = 0;
   std::vector<engine::ClientRead> new_polls_;
   Pulses pulses_;
+  OldClients old_clients_;
   std::map<RequestKey, std::vector<Pulses::Subscription>> unconfirmed_pulses_;  // by their read
   std::vector<SharedBytes> new_keys_;  // of gets, to load their paths together
   ReadQueue local_reads_{kLocalReadBytes};

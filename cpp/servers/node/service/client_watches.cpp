@@ -1,6 +1,7 @@
 // The part of ClientService for watches and for the lists of leases and topics.
 #include <algorithm>
 
+#include "core/kv/topics_as_keys/old_uses.hpp"
 #include "servers/node/service/access.hpp"
 #include "servers/node/service/client_service.hpp"
 
@@ -25,6 +26,11 @@ std::size_t ClientService::bytes_of(const kv::ChangeQuery& query) {
 void ClientService::take(const Call& call, wire::WatchRequest& request) {
   ++counters_->polls;
   if (refuse_unread(call.connection, call.id)) return;
+  const bool is_old_member = request.is_turn && !request.knows_runs;
+  if (is_old_member && replica_->applied().store().version() >= kv::kRunsVersion) {
+    return refuse(call.connection, call.id,
+                  kv::as_keys::too_old_for(kv::topic_of(request.query.range.from)));
+  }
   if (poll_bytes_ + bytes_of(request.query) > kPollBytesMax) {
     return refuse(call.connection, call.id,
                   {ErrorCode::overloaded, "the node has no room for more than its " +
@@ -56,12 +62,18 @@ void ClientService::answer_poll(PendingPoll poll, engine::Reply reply, ClusterTi
     if (!allowed) return refuse(connection, id, allowed.error());
   }
   if (refuse_unread(connection, id)) return;
+  const bool is_old = !poll.request.knows_runs;
+  if (const auto* const page = std::get_if<kv::ChangePage>(&reply.what);
+      is_old && page != nullptr) {
+    const auto readable = check_old_watch(*page, replica_->applied().store());
+    if (!readable) return refuse(connection, id, readable.error());
+  }
   const auto* const result = std::get_if<kv::CommandResult>(&reply.what);
   // The replica names its newest revision if the disk may have what its memory lacks.
   if (result == nullptr || result->code != ErrorCode::pruned || result->revision == Revision(0)) {
     return sink_->reply(connection, to_client_reply(id, std::move(reply)));
   }
-  if (const auto name = add_pending({connection, id, false})) {
+  if (const auto name = add_pending({.connection = connection, .id = id, .is_old_watch = is_old})) {
     history_reads_.push_back(
         {.request = *name,
          .history = {{std::move(poll.request.query), reply.height, result->revision, {}}},

@@ -30,6 +30,7 @@ class PendingRequests {
     net::ConnectionId connection;
     std::uint64_t id = 0;  // as the client chose it
     bool is_write = false;
+    bool is_old_watch = false;  // Its answer must pass check_old_watch().
   };
 
   // Errors: overloaded.
