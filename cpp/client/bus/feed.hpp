@@ -1,8 +1,8 @@
 // Reads the messages of a topic, or of all topics with a prefix, from any place on.
 //
-// A feed takes no messages, and no node remembers it. It asks for the changes of the topic's keys
-// as a watch does (watch.hpp), and keeps the puts of messages. So it also finds the messages that
-// the retention or a purge has deleted, for as long as the history has them.
+// A feed takes no messages, and no node remembers it. It asks for one page after the other
+// (message_reads.hpp). Nodes also find the messages that the retention or a purge has dropped, for
+// as long as the history has them.
 //
 // A *place* is a revision, and stands for the messages with a higher number. The number of a
 // message is a place too, even within a batch. So a reader may drop its feed at any time, and open
@@ -27,16 +27,16 @@ struct FeedQuery {
   bool is_prefix = false;
   // The feed begins after this moment, by default now. A place is a revision. See also kSinceAll.
   kv::Moment since;
-  // Up to this number, it delivers only the messages that the topics kept at this revision. If the
-  // history no longer has that state, and one of them may be deleted, that is a gap. `since`
-  // revision 0 with kAllKept gives all kept messages, and then the new ones.
+  // Up to this number, it delivers only the messages that the topics keep when it reads them.
+  // `since` revision 0 with kAllKept gives all kept messages, and then the new ones.
   Revision kept_through;
   // After a prune or a restore, it reports a gap and continues, instead of failing with `pruned`.
   bool skips_gaps = false;
   // The reader has had the messages up to this number. If those are gone, that is no error.
   Revision received;
-  // If this revision is above `kept_through`, it leaves out what was deleted up to here, too.
-  Revision kept_at;
+  // The cluster stores the place, so a restore has brought it back together with the messages. The
+  // feed then continues, if the topic has dropped nothing after the place.
+  bool is_place_stored = false;
 };
 
 class FeedReader;
@@ -46,7 +46,7 @@ class FeedReader;
 // Invariants:
 //  1. The numbers of its messages rise, and none is left out without a gap or an error.
 //  2. At most one request is under way, and none while a batch with messages waits for take(). So
-//     a feed that nobody reads holds one batch: about 256 KiB, or the messages of one command.
+//     a feed that nobody reads holds one batch: about 1 MiB, or one large message.
 //  3. It outlasts every outage once it has started.
 class Feed : public std::enable_shared_from_this<Feed> {
  public:

@@ -15,6 +15,7 @@ struct FeedMessage {
   Revision number;
   std::string_view topic;  // the name
   std::string_view value;
+  std::uint64_t time_ms = 0;  // the Unix time of the publish, or 0 if it is unknown
 };
 
 // Messages with numbers above `after` and up to `through` may be missing. Those among them that

@@ -4,7 +4,8 @@
 
 #include "base/try.hpp"
 #include "core/kv/commands/origin.hpp"
-#include "core/kv/topics/keys.hpp"
+#include "core/kv/runs/published.hpp"
+#include "core/kv/topics_as_keys/status.hpp"
 
 namespace paxledger::client {
 namespace {
@@ -29,18 +30,6 @@ Async<Result<Revision>> seek_history_start(Background& background, Revision low,
     tried = named > tried ? low : low.plus((high.value() - low.value()) / 2);
   }
   co_return low;
-}
-
-// With `until_acked`, a message is deleted only after the cursor of each group has passed it.
-Async<Result<bool>> has_group_behind(StateReader& state, const kv::TopicKeys& topic,
-                                     Revision place) {
-  // The cursor is the first key of its group.
-  const StateReader::Wanted wanted{kv::KeyRange::of_prefix(topic.groups_prefix()), 1, false};
-  CO_ASSIGN_OR_RETURN(found, co_await state.first(wanted));
-  if (found.items.empty()) co_return false;
-  const kv::ScanItem& first = found.items.front();
-  co_return first.key.view() == kv::GroupKeys::of(first.key.view()).cursor_key() &&
-      kv::GroupKeys::parse_cursor(first.value.view()) <= place;
 }
 
 }  // namespace
@@ -69,43 +58,20 @@ Async<Result<HistoryStart>> find_history_start(Background& background, Revision 
   co_return HistoryStart{start, is_restore, origin.revision, present};
 }
 
-Async<Result<Revision>> first_whole_state(StateReader& present, const std::string& topic,
-                                          Revision through) {
+Async<Result<bool>> was_quiet_until(Background& background, const std::string& topic,
+                                    Revision place, Revision start, const CallOptions& call) {
   const kv::TopicKeys keys(topic);
-  const StateReader::Wanted last{.range = {keys.messages().from, keys.messages_after(through).from},
-                                 .reverse = true};
-  CO_ASSIGN_OR_RETURN(found, co_await present.first(last));
-  co_return found.items.empty() ? through : std::max(through, found.items.front().revision);
-}
-
-Async<Result<bool>> keeps_all_after(StateReader& state, const std::string& topic, Revision place,
-                                    Revision since) {
-  const kv::TopicKeys keys(topic);
-  const StateReader::Wanted all_messages{.range = keys.messages(), .count = true};
-  CO_ASSIGN_OR_RETURN(messages, co_await state.first(all_messages));
-  const StateReader::Wanted marks{kv::KeyRange::of_prefix(keys.time_prefix())};
-  CO_ASSIGN_OR_RETURN(newest_mark, co_await state.first(marks));
-  // The newest time mark outlives all messages, so a topic without one has never had a message.
-  if (messages.items.empty() && newest_mark.items.empty()) co_return true;
-
-  const std::string retention_key = keys.retention_key();
-  CO_ASSIGN_OR_RETURN(setting, co_await state.get(retention_key));
-  const std::string until_acked_key = keys.until_acked_key();
-  CO_ASSIGN_OR_RETURN(until_acked, co_await state.get(until_acked_key));
-  if (until_acked) {
-    CO_ASSIGN_OR_RETURN(is_waited_for, co_await has_group_behind(state, keys, place));
-    if (!is_waited_for) co_return false;
-  }
-  // A count and an age both delete the oldest message first.
-  if (!messages.items.empty() && kv::number_in(messages.items.front().key.view()) <= place.next()) {
-    co_return true;
-  }
-  if (!setting) co_return true;
-  const auto retention = kv::Retention::parse(setting->value.view());
-  if (!retention || setting->revision > std::max(place, since) || retention->keep_for_ms != 0) {
-    co_return false;
-  }
-  co_return retention->keep == 0 || (!until_acked && messages.count < retention->keep);
+  StateReader then(background, call, start);
+  const std::string key = kv::published_key_of(keys.prefix);
+  const Result<std::optional<kv::ScanItem>> published = co_await then.get(key);
+  if (!published && published.error().code == ErrorCode::pruned) co_return false;
+  if (!published) co_return published.error();
+  if (*published) co_return (*published)->revision <= place;
+  // Before cluster version 6, a topic that ever had a message had a time mark instead.
+  const StateReader::Wanted marks{kv::KeyRange::of_prefix(kv::as_keys::time_prefix(keys))};
+  const Result<StateReader::Found> found = co_await then.first(marks);
+  if (!found && found.error().code != ErrorCode::pruned) co_return found.error();
+  co_return found && found->items.empty();
 }
 
 }  // namespace paxledger::client

@@ -19,15 +19,9 @@ struct HistoryStart {
 Async<Result<HistoryStart>> find_history_start(Background& background, Revision place,
                                                CallOptions& call);
 
-// Returns the first revision from `through` on whose state has the topic's messages up to that
-// number. That is `through` itself, unless a restore has written them later.
-Async<Result<Revision>> first_whole_state(StateReader& present, const std::string& topic,
-                                          Revision through);
-
-// Returns whether the state shows that the retention has deleted no message after `place`, apart
-// from what it did up to the revision `since`. A reader then misses nothing without the history.
-// False also means that the state cannot tell.
-Async<Result<bool>> keeps_all_after(StateReader& state, const std::string& topic, Revision place,
-                                    Revision since);
+// Returns whether the state at the start of the history shows that the topic got no message after
+// `place`. False also means that it cannot tell. Precondition: the place is of this cluster.
+Async<Result<bool>> was_quiet_until(Background& background, const std::string& topic,
+                                    Revision place, Revision start, const CallOptions& call);
 
 }  // namespace paxledger::client

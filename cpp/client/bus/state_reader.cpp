@@ -27,7 +27,6 @@ Async<Result<std::vector<StateReader::Found>>> StateReader::read(
 Async<Result<StateReader::Found>> StateReader::first(const Wanted& wanted) {
   kv::TransactionWriter get;
   get.then({.keys = kv::Keys::of(wanted.range),
-            .reverse = wanted.reverse,
             .keys_only = wanted.keys_only,
             .count = wanted.count,
             .limit = wanted.limit});

@@ -20,7 +20,6 @@ class StateReader {
     std::uint32_t limit = 1;
     bool keys_only = true;
     bool count = false;
-    bool reverse = false;  // reads the last keys instead
   };
 
   // Without a revision, the first read chooses the present one.

@@ -131,7 +131,7 @@ void Subscriber::observe(const std::optional<kv::ScanItem>& entry, Revision read
 void Subscriber::observe_write(Revision revision, std::optional<std::string_view> value) {
   if (revision <= key_revision_) return;
   key_revision_ = revision;
-  const auto found = value ? StoredPlace::parse(*value, revision) : std::nullopt;
+  const auto found = value ? StoredPlace::parse(*value) : std::nullopt;
   if (!found) {
     advanced_ = place_.after = stored_;  // Nothing is left to store.
     received_message_ = place_.received = stored_received_;

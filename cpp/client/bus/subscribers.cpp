@@ -5,37 +5,49 @@
 #include "base/try.hpp"
 #include "client/bus/all_messages.hpp"
 #include "client/bus/history_start.hpp"
+#include "client/bus/message_reads.hpp"
 #include "client/bus/topics.hpp"
 
 namespace paxledger::client {
 namespace {
 
-// Returns the place for the kept messages up to `through`, and all later ones. It lies just before
-// the first of them, so that a reader can tell without the history whether that one is still there.
-Async<Result<StoredPlace>> place_before_kept(StateReader& present, const std::string& topic,
-                                             Revision through) {
-  const kv::TopicKeys keys(topic);
-  const StateReader::Wanted oldest{
-      {keys.messages_after(Revision(0)).from, keys.messages_after(through).from}};
-  CO_ASSIGN_OR_RETURN(found, co_await present.first(oldest));
-  if (found.items.empty()) co_return StoredPlace{.after = through};
-  const Revision first = std::max(kv::number_in(found.items.front().key.view()), Revision(1));
-  CO_ASSIGN_OR_RETURN(state, co_await first_whole_state(present, topic, through));
-  co_return StoredPlace{.after = Revision(first.value() - 1), .kept_through = state};
+// Returns the place for the messages that the topic keeps, and all later ones. Those that are
+// dropped before the subscriber reads them come from the history. But the history cannot tell them
+// from the ones that are dropped by now, so up to the last of these it gets only what is kept.
+Async<Result<StoredPlace>> place_before_kept(Background& background, const std::string& topic,
+                                             CallOptions call) {
+  const AsyncCalls calls(background);
+  const Revision beginning(0);
+  CO_ASSIGN_OR_RETURN(kept, co_await look_at_kept(calls, topic, beginning, call));
+  if (kept.first == Revision(0)) co_return StoredPlace{.after = kept.present};
+  StoredPlace place{.after = kv::number_before(kept.first), .kept_through = kept.dropped_through};
+  // The same holds for messages that are older than the history. On full disks its start is
+  // unknown.
+  const Result<HistoryStart> history = co_await find_history_start(background, place.after, call);
+  if (history) place.kept_through = std::max(place.kept_through, history->revision);
+  if (!history && history.error().code != ErrorCode::repairing) co_return history.error();
+  co_return place;
 }
 
-// Returns the place at which a subscriber begins. `present` has made a recent read.
+// Returns the place for all messages of the history, and for the older ones that the topic keeps.
+Async<Result<StoredPlace>> place_before_all(Background& background, const std::string& topic,
+                                            CallOptions call) {
+  const AsyncCalls calls(background);
+  const Revision beginning(0);
+  CO_ASSIGN_OR_RETURN(history, co_await find_history_start(background, beginning, call));
+  CO_ASSIGN_OR_RETURN(kept, co_await look_at_kept(calls, topic, beginning, call));
+  if (kept.first == Revision(0) || kept.first > history.revision)
+    co_return StoredPlace{.after = history.revision};
+  co_return StoredPlace{.after = kv::number_before(kept.first), .kept_through = history.revision};
+}
+
+// Returns the place at which a subscriber begins. `present` is a recent revision.
 Async<Result<StoredPlace>> place_at(Background& background, const std::string& topic,
-                                    const SubscriberStart& start, StateReader& present,
+                                    const SubscriberStart& start, Revision present,
                                     CallOptions call) {
-  if (!start) co_return co_await place_before_kept(present, topic, present.revision());
-  if (start->is_present()) co_return StoredPlace{.after = present.revision()};
-  if (*start == kSinceAll) {
-    const Revision beginning(0);
-    CO_ASSIGN_OR_RETURN(history, co_await find_history_start(background, beginning, call));
-    StateReader newest(background, call);
-    co_return co_await place_before_kept(newest, topic, history.revision);
-  }
+  if (!start) co_return co_await place_before_kept(background, topic, call);
+  if (start->is_present()) co_return StoredPlace{.after = present};
+  if (*start == kSinceAll) co_return co_await place_before_all(background, topic, call);
   const AsyncCalls calls(background);
   const kv::DiffQuery query{.since = *start, .until = *start, .limit = 0};
   const Result<kv::DiffPage> page = co_await calls.diff(query, call);
@@ -52,7 +64,8 @@ Async<Result<bool>> write_place(std::shared_ptr<Background> background, Subscrib
   CO_ASSIGN_OR_RETURN(entry, co_await state.get(keys.place));
   if (entry.has_value() != must_exist) co_return false;
 
-  CO_ASSIGN_OR_RETURN(place, co_await place_at(*background, keys.topic, start, state, call));
+  const Revision present = state.revision();
+  CO_ASSIGN_OR_RETURN(place, co_await place_at(*background, keys.topic, start, present, call));
   const std::string value = place.encode();
   const std::string marker = SubscriberKeys::marker_of(keys.topic);
   const std::string write =
@@ -103,7 +116,7 @@ std::string StoredPlace::encode() const {
          R"("})";
 }
 
-std::optional<StoredPlace> StoredPlace::parse(std::string_view value, Revision written_at) {
+std::optional<StoredPlace> StoredPlace::parse(std::string_view value) {
   std::string_view rest = value;
   const auto next_number = [&rest] {
     rest.remove_prefix(std::min(rest.find('0'), rest.size()));
@@ -111,8 +124,7 @@ std::optional<StoredPlace> StoredPlace::parse(std::string_view value, Revision w
     rest.remove_prefix(digits.size());
     return kv::number_in(digits);
   };
-  StoredPlace read{next_number(), next_number(), next_number(), next_number()};
-  if (read.token == Revision(0)) read.added_at = written_at;
+  const StoredPlace read{next_number(), next_number(), next_number(), next_number()};
   return read.encode() == value ? std::optional(read) : std::nullopt;
 }
 

@@ -36,14 +36,10 @@ struct StoredPlace {
   // If this is above `after`, the reader's socket has had the messages up to here. They come again
   // as long as they exist, because its program may have ended before it took them.
   Revision received;
-  // The revision of the creation or the rewind, which is not part of the value. The key's revision
-  // tells it until a reader writes the key; afterwards it is 0.
-  Revision added_at;
 
   // The text always has the same size, so that a place can move at the data limit.
   [[nodiscard]] std::string encode() const;
-  [[nodiscard]] static std::optional<StoredPlace> parse(std::string_view value,
-                                                        Revision written_at = {});
+  [[nodiscard]] static std::optional<StoredPlace> parse(std::string_view value);
 };
 
 // A subscriber begins after this moment; kv::Moment() is now. Without one, it begins with the
@@ -65,7 +61,9 @@ struct SubscriberStatus {
     safe,
     near,  // Only the oldest quarter of the history, or the nodes' memory, has its next message.
     overtaken,  // Messages that it has not had may be gone. Its reader gets `pruned`, or a gap.
-    unknown,    // The nodes cannot read their history at present, as on full disks.
+    // The nodes cannot read their history at present, as on full disks. Or the upgrade to cluster
+    // version 6 is not done; the lag is then unknown too.
+    unknown,
   };
 
   std::string topic;
@@ -74,14 +72,13 @@ struct SubscriberStatus {
   std::uint64_t lag = 0;     // the messages after the place that the topic still keeps
   bool is_lag_exact = true;  // If not, further ones are only in the history.
   // The age of its next message in seconds, by the clock of this machine. Nothing if it has no next
-  // message, or if the history no longer has the time.
+  // message, or if the time is unknown.
   std::optional<double> age_s;
   std::string holder;         // "host:pid" of its reader; empty if it has none
   std::uint64_t waiting = 0;  // further readers that wait for the name
   Pruning pruning = Pruning::safe;
   bool is_only_in_memory = false;  // `pruning` is `near` because no disk has the place any more.
-  // The subscriber is `overtaken` because of a restore. With an exact lag, the topic keeps all
-  // messages that the backup had.
+  // The subscriber is `overtaken` because of a restore, which lacks messages after its place.
   bool is_before_restore = false;
 };
 // Returns "safe", "near", "overtaken" or "unknown".

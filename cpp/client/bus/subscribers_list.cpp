@@ -6,24 +6,18 @@
 #include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "client/bus/history_start.hpp"
+#include "client/bus/message_reads.hpp"
 #include "client/bus/subscribers.hpp"
 #include "core/recipes/lock.hpp"
 
 namespace paxledger::client {
 namespace {
 
-// The next message of a subscriber.
-struct NextMessage {
-  Revision number;
-  Revision revision;  // of its command
-};
-
-// What a subscriber still has to get.
-struct Unread {
-  Revision after;
-  Revision history_from;  // It needs the state at this revision, and all later changes.
-  Revision added_at;      // as in StoredPlace
-};
+std::optional<double> age_of(const MessagesAhead& next) {
+  if (next.time_ms == 0) return std::nullopt;
+  const std::uint64_t now_ms = os::wall_now().microseconds() / 1000;
+  return static_cast<double>(std::max(now_ms, next.time_ms) - next.time_ms) / 1000;
+}
 
 // The survey's coroutines run under the lock of the Background.
 class SubscriberSurvey {
@@ -38,20 +32,20 @@ class SubscriberSurvey {
   Async<Result<void>> add_topic(const std::string& topic);
   Async<Result<void>> add(const SubscriberKeys& keys, const StoredPlace& place);
   Async<Result<void>> read_holder(const SubscriberKeys& keys, SubscriberStatus& status);
-  Async<Result<void>> judge(SubscriberStatus& status, const Unread& unread,
-                            std::optional<NextMessage> first_kept);
-  Async<Result<void>> judge_pruned_place(SubscriberStatus& status, const Unread& unread);
-  Async<Result<void>> judge_without_history(SubscriberStatus& status, const Unread& unread);
-  Async<Result<std::optional<NextMessage>>> search_history(const std::string& topic,
-                                                           const Unread& unread);
-  Async<Result<std::optional<double>>> read_age(const std::string& topic, const NextMessage& next);
+  Async<Result<void>> judge(SubscriberStatus& status, Revision needed, Revision dropped_through);
+  Async<Result<void>> judge_pruned_place(SubscriberStatus& status, Revision needed);
+  Async<Result<MessagesAhead>> search_history(const std::string& topic, Revision after,
+                                              Revision through);
+  [[nodiscard]] bool is_near_pruning(const MessagesAhead& next) const;
 
   const std::shared_ptr<Background> background_;
   const AsyncCalls calls_{*background_};
   const SubscriberQuery query_;
   CallOptions call_;
   std::optional<HistoryStart> history_;
-  bool is_history_unreadable_ = false;  // Each further try would wait for its deadline.
+  // After either of these, each further try would wait for its deadline.
+  bool is_history_unreadable_ = false;
+  bool awaits_upgrade_ = false;
   std::vector<SubscriberStatus> found_;
 };
 
@@ -59,6 +53,7 @@ Async<Result<std::vector<SubscriberStatus>>> SubscriberSurvey::list() {
   constexpr std::size_t kTopicsAtOnce = 512;
   StateReader state(*background_, call_);
   CO_ASSIGN_OR_RETURN(page, co_await state.topics(query_.prefix));
+  awaits_upgrade_ = page.version < kv::kRunsVersion;
   for (std::size_t next = 0; next < page.topics.size();) {
     std::vector<std::string> markers;
     for (std::size_t i = next; i < std::min(page.topics.size(), next + kTopicsAtOnce); ++i) {
@@ -82,7 +77,7 @@ Async<Result<void>> SubscriberSurvey::add_topic(const std::string& topic) {
     CO_ASSIGN_OR_RETURN(found, co_await state.first(wanted));
     for (const kv::ScanItem& item : found.items) {
       const SubscriberKeys keys(topic, item.key.view().substr(prefix.size()));
-      const auto place = StoredPlace::parse(item.value.view(), item.revision);
+      const auto place = StoredPlace::parse(item.value.view());
       if (place && kv::is_name(keys.name)) CO_RETURN_IF_ERROR(co_await add(keys, *place));
     }
     if (!found.more || found.items.empty()) co_return Result<void>();
@@ -93,22 +88,28 @@ Async<Result<void>> SubscriberSurvey::add_topic(const std::string& topic) {
 Async<Result<void>> SubscriberSurvey::add(const SubscriberKeys& keys, const StoredPlace& place) {
   SubscriberStatus status{keys.topic, keys.name, place.after};
   CO_RETURN_IF_ERROR(co_await read_holder(keys, status));
-  StateReader state(*background_, call_);
   const Revision had = std::max(place.after, place.received);
-  const StateReader::Wanted later{.range = kv::TopicKeys(keys.topic).messages_after(had),
-                                  .count = true};
-  CO_ASSIGN_OR_RETURN(kept, co_await state.first(later));
-  status.lag = kept.count;
-  std::optional<NextMessage> first;
-  for (const kv::ScanItem& item : kept.items)
-    first = {kv::number_in(item.key.view()), item.revision};
-  const Unread unread{had, std::max(had, place.kept_through), place.added_at};
-  if (!is_history_unreadable_) {
-    const Result<void> judged = co_await judge(status, unread, first);
+  Result<MessagesAhead> kept = Error{ErrorCode::overloaded, "the upgrade is not done"};
+  if (!awaits_upgrade_) kept = co_await look_at_kept(calls_, keys.topic, had, call_);
+  if (!kept && kept.error().code != ErrorCode::overloaded) co_return kept.error();
+  awaits_upgrade_ = !kept;
+
+  // The subscriber misses every message above this number that is gone.
+  const Revision needed = std::max(had, place.kept_through);
+  status.is_lag_exact = kept && kept->dropped_through <= needed;
+  if (kept) {
+    status.lag = kept->kept;
+    status.age_s = age_of(*kept);
+  }
+  if (kept && !status.is_lag_exact && !is_history_unreadable_) {
+    const Result<void> judged = co_await judge(status, needed, kept->dropped_through);
     if (!judged && judged.error().code != ErrorCode::repairing) co_return judged.error();
     is_history_unreadable_ = !judged;
   }
-  if (is_history_unreadable_) CO_RETURN_IF_ERROR(co_await judge_without_history(status, unread));
+  if (!status.is_lag_exact && (awaits_upgrade_ || is_history_unreadable_)) {
+    status.pruning = SubscriberStatus::Pruning::unknown;
+    status.age_s.reset();
+  }
   found_.push_back(std::move(status));
   co_return Result<void>();
 }
@@ -127,10 +128,9 @@ Async<Result<void>> SubscriberSurvey::read_holder(const SubscriberKeys& keys,
   co_return Result<void>();
 }
 
-// Fills in the age, whether the lag is exact, and the state of the pruning.
-Async<Result<void>> SubscriberSurvey::judge(SubscriberStatus& status, const Unread& unread,
-                                            std::optional<NextMessage> first_kept) {
-  using enum SubscriberStatus::Pruning;
+// Judges a subscriber that depends on the history, in the way in which its feed would.
+Async<Result<void>> SubscriberSurvey::judge(SubscriberStatus& status, Revision needed,
+                                            Revision dropped_through) {
   if (!history_) {
     const Revision beginning(0);
     CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, beginning, call_));
@@ -138,118 +138,62 @@ Async<Result<void>> SubscriberSurvey::judge(SubscriberStatus& status, const Unre
     const Revision planned = std::min(query_.planned_prune.value_or(beginning), history.present);
     history_->revision = std::max(history.revision, planned);
   }
-  const Revision start = history_->revision;
-  if (unread.history_from < start) CO_RETURN_IF_ERROR(co_await judge_pruned_place(status, unread));
-  if (status.pruning != safe || query_.planned_prune) co_return Result<void>();
+  if (needed < history_->revision) CO_RETURN_IF_ERROR(co_await judge_pruned_place(status, needed));
+  if (status.pruning != SubscriberStatus::Pruning::safe || query_.planned_prune)
+    co_return Result<void>();
 
-  const Revision after = std::max(unread.history_from, start);
-  const Unread rest{unread.after, after, unread.added_at};
-  CO_ASSIGN_OR_RETURN(replayed, co_await search_history(status.topic, rest));
-  // Only a message that the topic no longer keeps depends on the history.
-  const bool is_only_in_history =
-      replayed && (!first_kept || replayed->number < first_kept->number);
-  status.is_lag_exact = !is_only_in_history;
-  const std::optional<NextMessage> next = is_only_in_history ? replayed : first_kept;
-  if (!next) co_return Result<void>();
-  if (next->revision > start) {
-    CO_ASSIGN_OR_RETURN(age_s, co_await read_age(status.topic, *next));
-    status.age_s = age_s;
-  }
-  if (!is_only_in_history) co_return Result<void>();
-
-  // A duration says when the pruning comes. Otherwise, only the message's position can tell.
-  const bool has_pruned = start > history_->origin;
-  const std::uint64_t span = std::max(history_->present, start).value() - start.value();
-  const Revision oldest_needed = std::max(next->revision, after);
-  bool is_near = has_pruned && oldest_needed.value() - start.value() <= span / 4;
-  if (query_.history && status.age_s) {
-    is_near = *status.age_s >= 0.75 * std::chrono::duration<double>(*query_.history).count();
-  }
-  if (is_near) status.pruning = near;
+  const Revision after = std::max(needed, history_->revision);
+  CO_ASSIGN_OR_RETURN(next, co_await search_history(status.topic, after, dropped_through));
+  // After the upgrade, `dropped_through` may be a number that no message ever had.
+  status.is_lag_exact = next.first == Revision(0) || next.first > dropped_through;
+  if (status.is_lag_exact) co_return Result<void>();
+  status.age_s = std::max(status.age_s, age_of(next));
+  if (is_near_pruning(next)) status.pruning = SubscriberStatus::Pruning::near;
   co_return Result<void>();
 }
 
-// Judges a place before the start of the history, in the way in which its feed would.
 Async<Result<void>> SubscriberSurvey::judge_pruned_place(SubscriberStatus& status,
-                                                         const Unread& unread) {
-  using enum SubscriberStatus::Pruning;
-  status.is_before_restore = history_->is_restore && unread.history_from < history_->origin;
-  StateReader state(*background_, call_,
-                    status.is_before_restore ? history_->present : history_->revision);
-  const Result<bool> keeps_all =
-      co_await keeps_all_after(state, status.topic, unread.after, unread.history_from);
-  if (!keeps_all && keeps_all.error().code != ErrorCode::pruned) co_return keeps_all.error();
-  status.is_lag_exact = keeps_all && *keeps_all;
-  if (status.is_lag_exact && !status.is_before_restore) co_return Result<void>();
-  status.pruning = overtaken;
+                                                         Revision needed) {
+  status.is_before_restore = history_->is_restore && needed < history_->origin;
+  if (!status.is_before_restore) {
+    const Revision start = history_->revision;
+    CO_ASSIGN_OR_RETURN(was_quiet,
+                        co_await was_quiet_until(*background_, status.topic, needed, start, call_));
+    if (was_quiet) co_return Result<void>();
+  }
+  status.pruning = SubscriberStatus::Pruning::overtaken;
+  status.age_s.reset();
   if (status.is_before_restore || query_.planned_prune) co_return Result<void>();
 
-  // A node serves a watch from the recent changes in its memory, even if they are pruned.
-  const kv::ChangeQuery query{kv::TopicKeys(status.topic).messages(),
-                              kv::PastPlace{unread.history_from.next(), {}}};
-  const Duration no_wait = Duration::zero();
-  const Result<wire::ChangesReply> reply = co_await calls_.changes(query, no_wait, call_);
-  if (!reply && reply.error().code != ErrorCode::pruned) co_return reply.error();
-  status.is_only_in_memory = static_cast<bool>(reply);
-  if (reply) status.pruning = near;
+  // A node serves the recent messages in its memory, even if they are pruned.
+  const kv::MessageQuery query{.topic = status.topic, .after = needed};
+  const Result<MessagesAhead> next = co_await look_ahead(calls_, query, call_);
+  if (!next && next.error().code != ErrorCode::pruned) co_return next.error();
+  status.is_only_in_memory = next.ok();
+  if (next) status.pruning = SubscriberStatus::Pruning::near;
   co_return Result<void>();
 }
 
-Async<Result<void>> SubscriberSurvey::judge_without_history(SubscriberStatus& status,
-                                                            const Unread& unread) {
-  StateReader state(*background_, call_);
-  CO_ASSIGN_OR_RETURN(
-      keeps_all, co_await keeps_all_after(state, status.topic, unread.after, unread.history_from));
-  status.is_lag_exact = keeps_all;
-  status.pruning = SubscriberStatus::Pruning::unknown;
-  co_return Result<void>();
+// Returns the first message after a place. It may give up once it has passed `through`.
+Async<Result<MessagesAhead>> SubscriberSurvey::search_history(const std::string& topic,
+                                                              Revision after, Revision through) {
+  kv::MessageQuery query{.topic = topic, .after = after};
+  while (query.after < through) {
+    CO_ASSIGN_OR_RETURN(next, co_await look_ahead(calls_, query, call_));
+    if (next.first != Revision(0) || next.through >= next.present) co_return next;
+    query.after = next.through;
+  }
+  co_return MessagesAhead();
 }
 
-// Returns the first unread message that the history has.
-Async<Result<std::optional<NextMessage>>> SubscriberSurvey::search_history(const std::string& topic,
-                                                                           const Unread& unread) {
-  const Revision after = unread.history_from;
-  if (unread.after < after) {
-    StateReader then(*background_, call_, std::max(after, unread.added_at));
-    const kv::TopicKeys keys(topic);
-    const StateReader::Wanted wanted{
-        {keys.messages_after(unread.after).from, keys.messages_after(after).from}};
-    CO_ASSIGN_OR_RETURN(kept, co_await then.first(wanted));
-    if (!kept.items.empty()) {
-      const kv::ScanItem& first = kept.items.front();
-      co_return std::optional(NextMessage{kv::number_in(first.key.view()), first.revision});
-    }
-  }
-  const Duration no_wait = Duration::zero();
-  kv::ChangeQuery query{kv::TopicKeys(topic).messages_after(after),
-                        kv::PastPlace{after.next(), {}}};
-  while (query.from->revision <= history_->present) {
-    CO_ASSIGN_OR_RETURN(reply, co_await calls_.changes(query, no_wait, call_));
-    CO_ASSIGN_OR_RETURN(changes, kv::decode_changes(reply.page.changes.view()));
-    const auto put = std::ranges::find(changes, false, &kv::WatchedChange::deleted);
-    if (put != changes.end()) {
-      co_return std::optional(NextMessage{kv::number_in(put->entry.key), put->entry.revision});
-    }
-    query.from = reply.page.next;
-  }
-  co_return std::optional<NextMessage>();
-}
-
-Async<Result<std::optional<double>>> SubscriberSurvey::read_age(const std::string& topic,
-                                                                const NextMessage& next) {
-  const std::string key = kv::with_number(kv::TopicKeys(topic).message_prefix(), next.number);
-  const kv::PastQuery query{.range = kv::KeyRange::of_key(key),
-                            .from = kv::PastPlace{next.revision, {}},
-                            .after = Revision(next.revision.value() - 1),
-                            .count_max = 1};
-  CO_ASSIGN_OR_RETURN(reply, co_await calls_.history(query, call_));
-  std::optional<double> age_s;
-  for (const kv::PastChange& put : reply.page.changes) {
-    if (put.time == Timestamp(0)) continue;
-    const auto age = os::to_time_point(os::wall_now()) - os::to_time_point(put.time);
-    age_s = std::max(0.0, std::chrono::duration<double>(age).count());
-  }
-  co_return age_s;
+// A duration says when the pruning comes. Otherwise, only the message's position can tell.
+bool SubscriberSurvey::is_near_pruning(const MessagesAhead& next) const {
+  if (const std::optional<double> age_s = age_of(next); age_s && query_.history)
+    return *age_s >= 0.75 * std::chrono::duration<double>(*query_.history).count();
+  const Revision start = history_->revision;
+  const std::uint64_t span = std::max(history_->present, start).value() - start.value();
+  const bool has_pruned = start > history_->origin;
+  return has_pruned && next.first.value() - start.value() <= span / 4;
 }
 
 Async<Result<std::vector<SubscriberStatus>>> survey_subscribers(

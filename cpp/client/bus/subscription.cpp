@@ -72,7 +72,7 @@ Result<bool> Subscription::follow_subscriber() {
                         .since = {position.place.after, {}},
                         .kept_through = position.place.kept_through,
                         .received = position.place.received,
-                        .kept_at = position.place.added_at};
+                        .is_place_stored = true};
   const auto old =
       std::exchange(feed_, std::make_shared<Feed>(*background_->client(), query, call_));
   feed_->start(ignore_outcome);

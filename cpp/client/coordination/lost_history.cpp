@@ -21,10 +21,7 @@ bool may_serve_later(const NodeStatus& node) {
 
 Async<ErrorCode> read_again(const AsyncCalls& calls, const PastRead& query,
                             const CallOptions& call) {
-  if (const auto* const view = std::get_if<wire::ViewRequest>(&query)) {
-    const Outcome outcome = co_await calls.view(*view, call);
-    co_return outcome.code;
-  }
+  if (const auto* const read = std::get_if<ReadAgain>(&query)) co_return co_await (*read)(call);
   const kv::ChangeQuery& poll = std::get<kv::ChangeQuery>(query);
   const Duration no_wait = Duration::zero();
   const Result<wire::ChangesReply> reply = co_await calls.changes(poll, no_wait, call);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -16,6 +17,7 @@
 #include "core/kv/changes/change_page.hpp"
 #include "core/kv/consistency.hpp"
 #include "core/kv/leases/lease_list.hpp"
+#include "core/kv/runs/message_page.hpp"
 #include "core/kv/state_machine.hpp"
 #include "core/kv/tree/proof.hpp"
 #include "core/ledger/block.hpp"
@@ -70,6 +72,9 @@ struct Poll {
   bool has_waited = false;
   bool is_turn =
       false;  // of a member (core/engine/watches/idle_members.hpp); a change is a message to take
+  // If this is set, the value of the reply is a kv::MessagePage, and `query` only says what to wait
+  // for. `pruned` with the newest revision then means that the page must be read from the disk.
+  std::shared_ptr<const kv::MessageQuery> messages;
 };
 struct ClientRead {
   RequestKey request;

@@ -12,6 +12,7 @@
 
 #include "core/kv/changes/past.hpp"
 #include "core/kv/commands/outcome.hpp"
+#include "core/ledger/block.hpp"
 #include "disk/history/table.hpp"
 
 namespace paxledger::history {
@@ -26,6 +27,7 @@ class OpenBlock {
 
   // Returns the revision before the block.
   [[nodiscard]] Revision before() const { return before_; }
+  [[nodiscard]] SharedBytes ops() const { return bytes_.slice(ledger::kHeaderBytes); }
   // The size grows as commands are parsed.
   [[nodiscard]] std::size_t memory_bytes() const { return memory_bytes_; }
 

@@ -250,9 +250,9 @@ Result<Revision> Reader::revision_at(Timestamp time, Revision floor) {
 
 // A segment gives its changes by key, but the answer needs them by revision. So this collects
 // candidates, and now and then keeps only the first `count`, which bounds its memory.
-Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::KeyRange& range,
-                                                  const HistoryRange& revisions,
-                                                  std::size_t count) {
+Result<std::vector<Reader::Found>> Reader::search(
+    std::size_t part, const kv::KeyRange& range, const HistoryRange& revisions, std::size_t count,
+    const std::function<bool(const KeyChange&)>& wants) {
   const auto comes_before = [&revisions](Revision revision, std::string_view key, Revision other,
                                          std::string_view other_key) {
     return revision != other ? (revision < other) == revisions.rises : key < other_key;
@@ -278,6 +278,7 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
                                 change.revision, change.key))) {
       return;
     }
+    if (wants && !wants(change)) return;
     found.push_back({std::string(change.key), change});
     found.back().change.key = {};
     has_enough = ++taken >= count;

@@ -19,6 +19,7 @@
 //     keeps no cursor, and any node can continue.
 //
 // look_up() finds one key's value at a moment, and follow() lists changes forwards, for a watch.
+// follow_messages() does that for a reader of messages.
 // A page of an old state is read by past_view.hpp, and a diff by differ.hpp.
 //
 // All this runs in the thread that also writes the blocks, so no question may take long. A Reader
@@ -44,6 +45,10 @@
 #include "core/ledger/block.hpp"
 #include "disk/history/open_block.hpp"
 #include "disk/history/store.hpp"
+
+namespace paxledger::kv {
+class MessagePlan;
+}
 
 namespace paxledger::history {
 
@@ -101,6 +106,9 @@ class Reader {
   // Precondition: the query has a place, at most at `newest`. Errors: pruned.
   Result<kv::ChangePage> follow(const kv::ChangeQuery& query, Revision newest,
                                 std::size_t bytes_goal = kv::ChangePageWriter::kBytesGoal);
+  // Fills an empty plan with the next messages that were published, and returns its encoded page.
+  // That may be empty, too. Errors: pruned.
+  Result<SharedBytes> follow_messages(kv::MessagePlan plan);
 
   // --- the steps of longer questions ---
 
@@ -216,8 +224,10 @@ class Reader {
   // Returns the revision after the last block whose time is not later than `time`.
   Result<Revision> revision_at(Timestamp time, Revision floor);
   // Returns a part's first `count` changes of the range, in the order of the range of revisions.
+  // With `wants`, only those count for which it holds.
   Result<std::vector<Found>> search(std::size_t part, const kv::KeyRange& range,
-                                    const HistoryRange& revisions, std::size_t count);
+                                    const HistoryRange& revisions, std::size_t count,
+                                    const std::function<bool(const KeyChange&)>& wants = {});
   Result<kv::PastPage> list(const kv::PastQuery& query, kv::PastPlace from, Revision floor);
   Result<kv::PastPage> look_up(const kv::KeyRange& key, Revision at, Revision floor,
                                const Present& present);

@@ -13,6 +13,8 @@ struct Counters {
   std::uint64_t reads_local = 0;
   std::uint64_t polls = 0;  // of watches
   std::uint64_t pulses = 0;
+  std::uint64_t message_reads = 0;
+  std::uint64_t message_reads_from_disk = 0;
   std::uint64_t chain_requests = 0;
   std::uint64_t admin_requests = 0;
   std::map<std::string, std::uint64_t> replies;  // by outcome: "ok", "no quorum", …

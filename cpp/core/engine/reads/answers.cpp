@@ -106,6 +106,7 @@ void Answers::postpone(const ClientRead& read, bool has_checkpoint, const Step& 
 void Answers::release_unused(const Step& step) {
   paged_states_.expire(step.now, step.out.released);
   if (backlog_.size() == 0) stop_rewinding(step);
+  last_messages_ = {};
 }
 
 void Answers::answer(const ClientRead& read, const Lookup& lookup, const Step& step) {
@@ -287,6 +288,7 @@ void Answers::answer(const ClientRead& read, const Poll& poll, const Step& step)
     return step.refuse(read, ErrorCode::bad_request, in_the_future(first.value() - 1, newest));
   }
   if (poll.is_turn) return answer_turn(read, poll, step);
+  if (poll.messages) return answer_messages(read, poll, step);
   if (auto own = kv::Origin::of(step.applied.store().tree()).check_watch(*poll.query.from); !own) {
     return step.refuse(read, own.error().code, own.error().message);
   }
@@ -343,7 +345,8 @@ void Answers::answer(const ClientRead& read, const kv::LeaseQuery& query, const 
 
 // In an exploration, nothing is rewound.
 void Answers::hash_into(StateHasher& hasher) const {
-  const auto& [backlog, paged_states, rewinding, watches, proofs, expects_proofs_until] = *this;
+  const auto& [backlog, paged_states, rewinding, watches, proofs, expects_proofs_until, messages] =
+      *this;
   hasher.add(backlog, paged_states, watches, expects_proofs_until, proofs.size());
   for (const auto& [expires, proof] : proofs) hasher.add(expires, proof.read.request, proof.needed);
 }

@@ -1,4 +1,5 @@
-// Answers to reads, once the state is fresh enough: values, pages, proofs, views and changes.
+// Answers to reads, once the state is fresh enough: values, pages, proofs, views, changes and
+// messages.
 #pragma once
 
 #include <map>
@@ -57,6 +58,7 @@ class Answers {
   void answer(const ClientRead& read, const kv::LeaseQuery& query, const Step& step);
   void answer(const ClientRead& read, const kv::TopicQuery& query, const Step& step);
   void answer_turn(const ClientRead& read, const Poll& poll, const Step& step);
+  void answer_messages(const ClientRead& read, const Poll& poll, const Step& step);
   void answer_proof(const ClientRead& read, const StateCopy& state, const Step& step);
   // Returns whether the client may ask for another page.
   bool answer_view(const ClientRead& read, const kv::Tree& tree, Revision revision,
@@ -75,6 +77,12 @@ class Answers {
   };
   std::multimap<Instant, WaitingProof> waiting_proofs_;  // by expiry
   Instant expects_proofs_until_;
+  // Readers of messages that keep pace with each other share one encoded page.
+  struct EncodedMessages {
+    kv::MessageQuery query;
+    Height height;
+    SharedBytes page;
+  } last_messages_;
 };
 
 }  // namespace paxledger::engine

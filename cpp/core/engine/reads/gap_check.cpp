@@ -35,7 +35,7 @@ bool reads_mirrored_values(const ClientRead& read) {
 
 Result<void> check_gaps(const ClientRead& read, const kv::StateMachine& store) {
   const auto* const poll = std::get_if<Poll>(&read.what);
-  if (poll != nullptr && poll->query.from && !poll->is_turn) {
+  if (poll != nullptr && poll->query.from && !poll->is_turn && !poll->messages) {
     return kv::Gaps::of(store.tree()).check_watch(Revision(poll->query.from->revision.value() - 1));
   }
   const auto* const view = std::get_if<View>(&read.what);

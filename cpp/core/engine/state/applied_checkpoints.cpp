@@ -77,6 +77,7 @@ Result<AppliedState> AppliedState::restore(StateCopy copy) {
   }
   state.store_ = std::move(*store);
   state.recent_changes_ = kv::RecentChanges(state.store_.revision());
+  state.recent_messages_ = kv::RecentMessages(state.store_);
   state.recent_ = {state.chain_.hash()};
   state.recent_first_ = state.changed_at_ = checkpoint.height;
   state.checkpoint_time_ = state.clock_.now();

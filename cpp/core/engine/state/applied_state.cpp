@@ -77,7 +77,10 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
     applied.results.push_back(run(command, position, recorder, applied.released));
   }
   applied.record = recorder.finish();
-  recent_changes_.trim(prunes ? 0 : recent_bytes_max_, clock_.now(), applied.released);
+  const std::uint64_t recent_bytes = prunes ? 0 : recent_bytes_max_;
+  recent_changes_.trim(recent_bytes, clock_.now(), applied.released);
+  recent_messages_.end_block(applied.block, store_,
+                             std::min(recent_bytes, kv::RecentMessages::kBytesMax));
   if (store_.revision() != before || (was_mirror && has_more_than_housekeeping(applied.commands))) {
     changed_at_ = height();
   }
@@ -97,6 +100,7 @@ kv::CommandResult AppliedState::run(const kv::Command& command, std::uint32_t po
     for (kv::Tree& pages : effect.released) released.push_back(std::move(pages));
     last_client_block_ = height();
     recorder.add(command, effect);
+    recent_messages_.note(command, effect.changes);
     for (kv::Change& change : effect.changes) recent_changes_.add(std::move(change), clock_.now());
     return std::move(effect.result);
   }

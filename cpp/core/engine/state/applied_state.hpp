@@ -14,6 +14,7 @@
 #include "core/engine/writes/batch.hpp"
 #include "core/kv/changes/block_record.hpp"
 #include "core/kv/changes/recent_changes.hpp"
+#include "core/kv/runs/recent_messages.hpp"
 #include "core/kv/state_machine.hpp"
 #include "core/ledger/block.hpp"
 #include "core/ledger/chain.hpp"
@@ -58,6 +59,7 @@ class AppliedState {
   [[nodiscard]] std::optional<Digest> hash_at(Height height) const;
   [[nodiscard]] const kv::StateMachine& store() const { return store_; }
   [[nodiscard]] const kv::RecentChanges& recent_changes() const { return recent_changes_; }
+  [[nodiscard]] const kv::RecentMessages& recent_messages() const { return recent_messages_; }
   void keep_recent_changes(std::size_t bytes_max) { recent_bytes_max_ = bytes_max; }
   // For a node that gets no blocks. Takes about a millisecond.
   void sweep_leases() { store_.sweep_leases(4096); }
@@ -125,6 +127,7 @@ class AppliedState {
   ledger::ClusterClock clock_;
   kv::StateMachine store_;
   kv::RecentChanges recent_changes_;
+  kv::RecentMessages recent_messages_;
   std::size_t recent_bytes_max_ = Limits().recent_bytes_max;
   paxos::Membership membership_{Epoch(0), {}};
   Height epoch_began_;

@@ -28,7 +28,9 @@ struct MessageQuery {
   // If there are any, only these numbers are wanted. They rise, and end by `kept_through`.
   std::vector<NumberRange> only;
   std::uint32_t count_max = UINT32_MAX;  // 0 asks only for the other fields of the page
+  bool without_values = false;           // All values are empty, so kept messages need no disk.
 
+  [[nodiscard]] bool reads_kept() const { return after < kept_through; }
   // Returns what the keys of its topics begin with.
   [[nodiscard]] std::string key_prefix() const;
   // Errors: bad_request.
@@ -51,21 +53,28 @@ struct MessagePage {
   Revision through;
   // Both are 0 for a prefix.
   Revision dropped_through;  // as in RunSummary
-  std::uint64_t later = 0;   // kept messages after `after`; counted only if `count_max` is 0
+  std::uint64_t later = 0;   // kept messages after `after`; counted only if `count_max` is 0 or 1
   std::vector<PagedMessage> messages;  // by rising numbers
 };
 
 // Takes messages by rising numbers.
 class MessagePageWriter {
  public:
+  // finish() puts `before` in front of the page. `bytes` is a guess of the page's size.
+  explicit MessagePageWriter(std::string_view before = {}, std::size_t bytes = 0);
+
   // `messages` has one for each number of the run.
   void add(std::string_view topic, const Run& run, std::span<const StoredMessage> messages);
-  [[nodiscard]] std::size_t size() const { return groups_.size(); }
+  [[nodiscard]] std::size_t size() const { return bytes_.size() - groups_at_; }
   // Appends the page, with the other fields of `head`.
   void append_to(std::string& out, const MessagePage& head) const;
+  // Does the same without copying the messages. Call it last.
+  [[nodiscard]] SharedBytes finish(const MessagePage& head);
 
  private:
-  std::string groups_;
+  std::string before_;
+  std::size_t groups_at_;  // The bytes below are room for `before_` and the head.
+  std::string bytes_;
 };
 
 [[nodiscard]] bool has_messages(std::string_view page);

@@ -95,7 +95,7 @@ inline constexpr auto kRequestTable = table_of(
     row<RequestKind::turn, WatchRequest, Form::extended>(kWatchFields),
     row<RequestKind::messages, MessagesRequest>([](auto& m, auto f) {
       f(m.query.topic, m.query.is_prefix, m.query.of_parts, m.query.after, m.query.kept_through,
-        m.query.only, m.query.count_max, m.wait_ms);
+        m.query.only, m.query.count_max, m.query.without_values, m.wait_ms);
     }),
     row<RequestKind::prove, ProveRequest>([](auto& m, auto f) { f(m.from, m.to, m.known, m.at); }),
     row<RequestKind::chain, ChainRequest>(kChainFields),

@@ -171,6 +171,9 @@ void write_traffic(MetricsText& text, const Report& report) {
                  {{"linearizable", counters.reads_linearizable}, {"local", counters.reads_local}});
   text.counter("watch_requests_total", "Requests for the next changes of a watch.", counters.polls);
   text.counter("watch_pulses_total", "Pulses sent to clients with a watch.", counters.pulses);
+  text.counter("message_reads_total", "Requests for messages.", counters.message_reads);
+  text.counter("message_reads_from_disk_total", "Requests for messages that needed the disk.",
+               counters.message_reads_from_disk);
   text.counter("chain_requests_total", "Requests for blocks.", counters.chain_requests);
   text.counter("admin_requests_total", "Admin requests.", counters.admin_requests);
   write_counters(text, "replies_total", "Replies to clients, by outcome.", "outcome",

@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <variant>
 #include <vector>
@@ -18,6 +19,9 @@
 #include "core/kv/transactions/write_transaction.hpp"
 #include "network/net/clients/connection_id.hpp"
 
+namespace paxledger::kv {
+class MessagePlan;
+}
 namespace paxledger::history {
 class Reader;
 }
@@ -32,9 +36,15 @@ using HistoryPage =
 // A read that may take several turns. It keeps its own state, and gets a new reader for each.
 using LongRead = std::function<Result<HistoryPage>(history::Reader&)>;
 
+// A page of messages that the memory of the node lacks.
+struct MessageRead {
+  std::shared_ptr<const kv::MessagePlan> plan;
+  bool has_runs = false;  // Otherwise the plan is empty, and only the history knows them.
+};
+
 // A client's request for the history, with the state that the replica answered with.
 struct HistoryRead {
-  std::variant<kv::PastQuery, kv::ChangeQuery, LongRead> query;
+  std::variant<kv::PastQuery, kv::ChangeQuery, LongRead, MessageRead> query;
   Height height;
   Revision revision;
   SharedBytes entry;  // of a lookup: its key, if that exists (core/kv/entry.hpp)
@@ -58,7 +68,8 @@ struct ClientBlockRead {
 // Invariants:
 //  1. At most kPeersMax reads of peers and kClientsAtOnce of clients are running.
 //  2. At most kClientsMax reads of clients are running or waiting.
-//  3. Blocks, the history, watches and long reads take turns, and within each kind the connections
+//  3. Blocks, the history, watches, long reads and messages take turns, and within each kind the
+//  connections
 //     do. The reads of one kind and connection start in the order of their arrival.
 class BlockReads {
  public:
@@ -92,7 +103,7 @@ class BlockReads {
 
   std::size_t peers_under_way_ = 0;
   std::size_t clients_under_way_ = 0;
-  std::array<Kind, 4> kinds_;
+  std::array<Kind, 5> kinds_;
   std::size_t turn_ = 0;  // the kind that went last
   std::size_t waiting_ = 0;
 };

@@ -128,6 +128,7 @@ void ClientService::note_if_old(std::string_view key, const wire::ClientRequest&
 void ClientService::take(const Call& call, wire::ExecuteRequest& request) {
   ++counters_->commands;
   if (const auto key = add_pending({call.connection, call.id, true})) {
+    note_take(*key, request.command);
     commands_.push_back({*key, std::move(request.command), call.deadline});
   }
 }
@@ -289,6 +290,7 @@ void ClientService::answer(engine::Reply reply, ClusterTime now) {
     if (result != nullptr && result->code == ErrorCode::ok)
       result->value = lease_page_for(read.mapped(), result->value, now);
   }
+  if (!takes_.empty()) add_taken_messages(reply);
   local_reads_.end(reply.request);
   linearizable_reads_.end(reply.request);
   if (!past_queries_.empty() && past_queries_.contains(reply.request)) {
@@ -311,6 +313,7 @@ void ClientService::fail_all(ErrorCode writes, ErrorCode reads, const std::strin
   commands_.clear();
   past_queries_.clear();
   lease_reads_.clear();
+  takes_.clear();
   end_polls({reads, message});
   history_reads_.clear();
   local_reads_ = ReadQueue(kLocalReadBytes);
@@ -329,6 +332,7 @@ void ClientService::refuse(net::ConnectionId connection, std::uint64_t id, const
 void ClientService::refuse_pending(RequestKey key, const Error& error) {
   past_queries_.erase(key);
   lease_reads_.erase(key);
+  takes_.erase(key);
   if (const auto request = pending_.take(key)) refuse(request->connection, request->id, error);
 }
 
@@ -348,7 +352,7 @@ void ClientService::check_invariants() const {
   invariant(pending_.size() > 0 || (local_reads_.empty() && linearizable_reads_.empty()),
             "an answered read gives its room back");
   std::size_t bytes = 0;
-  for (const auto& [key, poll] : polls_) bytes += bytes_of(poll.request.query);
+  for (const auto& [key, poll] : polls_) bytes += poll.bytes;
   invariant(bytes == poll_bytes_, "exactly the waiting polls count against their limit");
 }
 

@@ -6,7 +6,8 @@
 //  1. take() checks the rights of the client (access.hpp), and gives the request a key
 //     (pending_requests.hpp).
 //  2. A command goes to the replica at once. A read first waits until there is room for its reply
-//     (read_queue.hpp). The poll of a watch waits in the replica (client_watches.cpp).
+//     (read_queue.hpp). The poll of a watch waits in the replica (client_watches.cpp), and so does
+//     that of a reader of messages (client_messages.cpp).
 //  3. answer() gets the reply of the replica, and sends it to the client.
 //  4. If the answer is on the disk, the request continues as client_history.cpp describes.
 #pragma once
@@ -121,8 +122,9 @@ class ClientService {
   };
   struct PendingPoll {
     net::ConnectionId connection;
-    std::string key;  // of the client
-    wire::WatchRequest request;
+    std::string key;              // of the client
+    wire::ClientRequest request;  // for changes or for messages
+    std::size_t bytes = 0;        // of memory, as estimated
     Instant deadline;
   };
   struct PastRead {
@@ -164,10 +166,17 @@ class ClientService {
   void take(const Call& call, wire::WatchRequest& request);
   void take(const Call& call, wire::LeasesRequest& request);
   void take(const Call& call, wire::TopicsRequest& request);
-  [[nodiscard]] static std::size_t bytes_of(const kv::ChangeQuery& query);
+  void add_poll(const Call& call, wire::ClientRequest request, engine::Poll poll,
+                std::uint32_t wait_ms);
   void answer_poll(PendingPoll poll, engine::Reply reply, ClusterTime now);
   [[nodiscard]] SharedBytes lease_page_for(const LeaseRead& read, const SharedBytes& all,
                                            ClusterTime now) const;
+  // client_messages.cpp
+  void take(const Call& call, wire::MessagesRequest& request);
+  [[nodiscard]] HistoryRead message_read(kv::MessageQuery query);
+  void note_take(RequestKey request, const SharedBytes& command);
+  // Appends the messages that are in memory, if the reply is that of a kv::Take.
+  void add_taken_messages(engine::Reply& reply);
   // client_pulses.cpp
   void subscribe_to_pulses(const Call& call, std::string_view argument);
   void begin_pulses(Instant now, std::vector<engine::ClientRead>& reads);
@@ -190,6 +199,7 @@ class ClientService {
   std::unordered_map<RequestKey, PastRead> past_queries_;  // whose read is under way
   std::vector<ClientBlockRead> history_reads_;
   std::unordered_map<RequestKey, LeaseRead> lease_reads_;  // that are under way
+  std::unordered_map<RequestKey, std::string> takes_;      // that are under way, with their topics
   std::map<RequestKey, PendingPoll> polls_;
   std::size_t poll_bytes_ = 0;
   std::vector<engine::ClientRead> new_polls_;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/kv/topics_as_keys/old_uses.hpp"
+#include "network/wire/client/client_codec.hpp"
 #include "servers/node/service/access.hpp"
 #include "servers/node/service/client_service.hpp"
 
@@ -14,24 +15,35 @@ Instant end_of_wait(Instant now, Duration wait) {
   return wait < 20 * Pulses::kStep ? end : end - end.since_origin() % Pulses::kStep;
 }
 
-}  // namespace
-
 // Estimates the memory that a waiting poll takes, here and in the replica.
-std::size_t ClientService::bytes_of(const kv::ChangeQuery& query) {
+std::size_t bytes_of(const engine::Poll& poll) {
   constexpr std::size_t kPollBytes = 640;
+  const kv::ChangeQuery& query = poll.query;
   const std::size_t key = query.from ? query.from->key.size() : 0;
-  return kPollBytes + 3 * (query.range.from.size() + query.range.to.size() + key);
+  const std::size_t numbers = poll.messages ? poll.messages->only.size() : 0;
+  return kPollBytes + 3 * (query.range.from.size() + query.range.to.size() + key) +
+         2 * numbers * sizeof(kv::NumberRange);
 }
+
+}  // namespace
 
 void ClientService::take(const Call& call, wire::WatchRequest& request) {
   ++counters_->polls;
-  if (refuse_unread(call.connection, call.id)) return;
   const bool is_old_member = request.is_turn && !request.knows_runs;
   if (is_old_member && replica_->applied().store().version() >= kv::kRunsVersion) {
     return refuse(call.connection, call.id,
                   kv::as_keys::too_old_for(kv::topic_of(request.query.range.from)));
   }
-  if (poll_bytes_ + bytes_of(request.query) > kPollBytesMax) {
+  engine::Poll poll{.query = request.query, .is_turn = request.is_turn};
+  const std::uint32_t wait_ms = request.wait_ms;
+  add_poll(call, std::move(request), std::move(poll), wait_ms);
+}
+
+void ClientService::add_poll(const Call& call, wire::ClientRequest request, engine::Poll poll,
+                             std::uint32_t wait_ms) {
+  if (refuse_unread(call.connection, call.id)) return;
+  const std::size_t bytes = bytes_of(poll);
+  if (poll_bytes_ + bytes > kPollBytesMax) {
     return refuse(call.connection, call.id,
                   {ErrorCode::overloaded, "the node has no room for more than its " +
                                               std::to_string(polls_.size()) + " watches"});
@@ -39,22 +51,19 @@ void ClientService::take(const Call& call, wire::WatchRequest& request) {
   // The place of a quiet watch must not be pruned before its client hears how far it has moved.
   const config::HistorySettings& history = configuration_->history;
   const bool prunes = history.bytes_max || history.age_max;
-  const std::chrono::milliseconds wait(std::min(request.wait_ms, prunes ? 2'000U : 60'000U));
+  const std::chrono::milliseconds wait(std::min(wait_ms, prunes ? 2'000U : 60'000U));
+  poll.waits_until = end_of_wait(call.now, wait);
   const RequestKey name = pending_.draw_key();
-  poll_bytes_ += bytes_of(request.query);
-  new_polls_.push_back({name, kv::Consistency::linearizable,
-                        engine::Poll{.query = request.query,
-                                     .waits_until = end_of_wait(call.now, wait),
-                                     .is_turn = request.is_turn},
-                        call.deadline});
-  polls_.emplace(
-      name, PendingPoll{call.connection, std::string(call.key), std::move(request), call.deadline});
+  poll_bytes_ += bytes;
+  new_polls_.push_back({name, kv::Consistency::linearizable, std::move(poll), call.deadline});
+  polls_.emplace(name, PendingPoll{call.connection, std::string(call.key), std::move(request),
+                                   bytes, call.deadline});
 }
 
 void ClientService::answer_poll(PendingPoll poll, engine::Reply reply, ClusterTime now) {
   const net::ConnectionId connection = poll.connection;
-  const std::uint64_t id = poll.request.id;
-  poll_bytes_ -= bytes_of(poll.request.query);
+  const std::uint64_t id = wire::id_of(poll.request);
+  poll_bytes_ -= poll.bytes;
   // The user may have been removed while the poll waited.
   if (configuration_->has_keys()) {
     const auto allowed =
@@ -62,7 +71,8 @@ void ClientService::answer_poll(PendingPoll poll, engine::Reply reply, ClusterTi
     if (!allowed) return refuse(connection, id, allowed.error());
   }
   if (refuse_unread(connection, id)) return;
-  const bool is_old = !poll.request.knows_runs;
+  auto* const watch = std::get_if<wire::WatchRequest>(&poll.request);
+  const bool is_old = watch != nullptr && !watch->knows_runs;
   if (const auto* const page = std::get_if<kv::ChangePage>(&reply.what);
       is_old && page != nullptr) {
     const auto readable = check_old_watch(*page, replica_->applied().store());
@@ -73,13 +83,16 @@ void ClientService::answer_poll(PendingPoll poll, engine::Reply reply, ClusterTi
   if (result == nullptr || result->code != ErrorCode::pruned || result->revision == Revision(0)) {
     return sink_->reply(connection, to_client_reply(id, std::move(reply)));
   }
-  if (const auto name = add_pending({.connection = connection, .id = id, .is_old_watch = is_old})) {
-    history_reads_.push_back(
-        {.request = *name,
-         .history = {{std::move(poll.request.query), reply.height, result->revision, {}}},
-         .connection = connection,
-         .deadline = poll.deadline});
-  }
+  const auto name = add_pending({.connection = connection, .id = id, .is_old_watch = is_old});
+  if (!name) return;
+  HistoryRead read =
+      watch != nullptr
+          ? HistoryRead{std::move(watch->query), reply.height, result->revision}
+          : message_read(std::move(std::get<wire::MessagesRequest>(poll.request).query));
+  history_reads_.push_back({.request = *name,
+                            .history = std::move(read),
+                            .connection = connection,
+                            .deadline = poll.deadline});
 }
 
 void ClientService::end_polls(const Error& error) {
@@ -88,7 +101,7 @@ void ClientService::end_polls(const Error& error) {
   pulses_ = {};
   unconfirmed_pulses_.clear();
   for (const auto& [name, poll] : std::exchange(polls_, {})) {
-    refuse(poll.connection, poll.request.id, error);
+    refuse(poll.connection, wire::id_of(poll.request), error);
   }
 }
 

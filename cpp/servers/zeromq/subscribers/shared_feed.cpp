@@ -88,8 +88,7 @@ void SharedFeed::admit_queued() {
                                     .since = {.revision = place},
                                     .kept_through = start_.kept_through,
                                     .skips_gaps = true,
-                                    .received = start_.received,
-                                    .kept_at = start_.added_at};
+                                    .received = start_.received};
       const auto feed = std::make_shared<client::Feed>(services_.client, query);
       feed->start(client::ignore_outcome);  // take() repeats its error.
       cursors_.emplace(place, Cursor{feed});
