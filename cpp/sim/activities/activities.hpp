@@ -7,6 +7,7 @@
 
 #include <string>
 
+#include "client/bus/topics.hpp"
 #include "client/coordination/hold.hpp"
 #include "sim/programs/program.hpp"
 
@@ -26,6 +27,11 @@ inline constexpr std::size_t kSingleMember = 0;
   return program.profile().options.limits.window_bytes <= 1000;
 }
 inline constexpr std::uint64_t kLongLeaseMs = 1200;
+
+// Tells whether the jobs and the subscriber's topic keep the default retention in this run.
+[[nodiscard]] inline bool has_default_retentions(const Program& program) {
+  return program.profile().options.seed.value % 3 == 0;
+}
 
 // Starts those that the plan asks for.
 void start_activities(Program& program);
@@ -55,7 +61,12 @@ Async<void> catch_up_as_subscriber(Program& program);
 Async<void> request_until_it_is_answered(Program& program);
 Async<void> serve_requests(Program& program);
 
-// Returns the check, after it has followed the model and reported what it has found.
+// Publishes a small message as a part and a manifest. Returns whether that has succeeded.
+Async<bool> publish_large(Program& program, const client::Topic& topic, std::string value);
+Async<void> publish_some_jobs(Program& program, const client::Topic& topic);
+
+// Both return the check, after it has followed the model and reported what it has found.
+QueueCheck& updated_queue_check(Program& program);
 BusCheck& updated_bus_check(Program& program);
 
 // Keeps a lease, a lock or a message for a while, and checks that it is as certain as it says.

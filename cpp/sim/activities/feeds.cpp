@@ -26,7 +26,8 @@ class ExpectedNews {
     const auto& all = updated_bus_check(program_).news();
     for (auto each = all.upper_bound(place_); each != all.end(); ++each) {
       const auto& [number, news] = *each;
-      const bool is_excused = number <= excused_ && !program_.model().state().contains(news.key);
+      const bool is_excused =
+          number <= excused_ && !program_.world().history().messages().keeps(number);
       if (news.topic.starts_with(prefix_) && !is_excused) return number;
     }
     return 0;
@@ -75,6 +76,7 @@ class Alarm {
 Async<void> prepare_news(Program& program) {
   static constexpr std::string_view kTopics[] = {kArchivedTopic, kPurgedTopic};
   for (const std::string_view name : kTopics) {
+    if (name == kArchivedTopic && has_default_retentions(program)) continue;
     const auto retain = [&](const auto& done) {
       client::Topic(name).retain(program.client(), {.keep = 4}, done);
     };
@@ -183,7 +185,7 @@ class ArchiveReader {
 
 BusCheck& updated_bus_check(Program& program) {
   BusCheck& check = program.observations().bus;
-  check.follow(program.model());
+  check.follow(program.world().history());
   program.report(check.take_violation());
   return check;
 }
@@ -197,6 +199,11 @@ Async<void> publish_news(Program& program) {
   }
   const client::Topic archived(kArchivedTopic);
   const client::Topic purged(kPurgedTopic);
+  if (prng.chance(1, 10)) {
+    const std::string value = std::to_string(program.observations().writes.next_number());
+    co_await publish_large(program, archived, value);
+    co_return;
+  }
   const bool purges = prng.chance(1, 12);
   const auto send = [&](const auto& done) {
     if (purges) return purged.purge(program.client(), done);

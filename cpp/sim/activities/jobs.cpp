@@ -15,13 +15,6 @@ namespace {
 
 constexpr std::uint64_t kTtlMsMin = 200;
 
-QueueCheck& updated_check(Program& program) {
-  QueueCheck& check = program.observations().jobs;
-  check.follow(program.model());
-  program.report(check.take_violation());
-  return check;
-}
-
 // Both groups must exist before the first job, because a job is deleted once all groups have it.
 Async<void> prepare_topic(Program& program, const client::Topic& topic) {
   static constexpr std::string_view kGroups[] = {kSharedGroup, kSingleGroup};
@@ -31,7 +24,10 @@ Async<void> prepare_topic(Program& program, const client::Topic& topic) {
     if (!program.record("add group", added)) co_return;
   }
   const auto retain = [&](const auto& done) {
-    topic.retain(program.client(), {.until_acked = true}, done);
+    topic.retain(program.client(),
+                 has_default_retentions(program) ? kv::Retention{.is_default = true}
+                                                 : kv::Retention{.until_acked = true},
+                 done);
   };
   const client::Outcome retained = co_await program.call(retain);
   if (program.record("retain", retained)) program.observations().is_topic_prepared = true;
@@ -58,14 +54,14 @@ Async<void> acknowledge(Program& program, client::Message& job, const QueueCheck
     attempt->include(job.acknowledgement());
     attempt->commit(program.client(), done);
   };
-  updated_check(program).acknowledging(place);
+  updated_queue_check(program).acknowledging(place);
   if (program.prng().chance(1, 4)) {
     co_return job.settle({.is_final = true, .is_batched = true}, client::ignore_outcome);
   }
   do {
     const client::Outcome outcome = co_await program.call(send);
     if (program.record("acknowledge", outcome))
-      co_return updated_check(program).acknowledged(place);
+      co_return updated_queue_check(program).acknowledged(place);
     co_await program.sleep(20);
   } while (!job.ending());
 }
@@ -88,7 +84,7 @@ Async<void> work_on(Program& program, client::Message& job, std::string_view gro
   Prng& prng = program.prng();
   const QueueCheck::Place place(group, job.number().value());
   job.see();
-  updated_check(program).delivered(place, std::string(job.value()));
+  updated_queue_check(program).delivered(place, std::string(job.value()));
   const bool is_slow = !program.is_finishing() && prng.chance(1, 5);
   const std::uint64_t work_ms = is_slow ? prng.below(600) : 0;
   co_await keep_holding(program, job, work_ms);
@@ -131,7 +127,7 @@ Async<void> work_in(Program& program, std::string_view group, client::MemberSett
   const auto member = client::Member::open(program.client(), kProgramsTopic, group, settings);
   for (Stay stay(program, settings.ttl_ms); stay.goes_on();) {
     const auto wanted = std::make_shared<client::Fetch>();
-    wanted->count = group == kSingleGroup ? 1 : prng.between(1, 3);
+    wanted->count = group == kSingleGroup ? 1 : prng.between(1, 6);
     const Duration max_wait =
         std::chrono::milliseconds(prng.below(program.is_finishing() ? 100 : 500));
     const auto fetch = [&](const auto& done) {
@@ -159,7 +155,7 @@ Async<void> work_in(Program& program, std::string_view group, client::MemberSett
 
 Async<void> work_through_inbox(Program& program) {
   Prng& prng = program.prng();
-  const std::size_t prefetch = prng.between(1, 4);
+  const std::size_t prefetch = prng.between(1, 6);
   const auto inbox = client::Inbox::open(program.client());
   inbox->set_prefetch(prefetch);
   std::vector<std::shared_ptr<client::Member>> members;
@@ -200,6 +196,13 @@ Async<void> finish_with_long_lease(Program& program, std::string_view group) {
 
 }  // namespace
 
+QueueCheck& updated_queue_check(Program& program) {
+  QueueCheck& check = program.observations().jobs;
+  check.follow(program.world().history());
+  program.report(check.take_violation());
+  return check;
+}
+
 Async<void> publish_jobs(Program& program) {
   constexpr std::size_t kBacklogMax = 12;  // The model is slow with many keys.
   const client::Topic topic(kProgramsTopic);
@@ -207,14 +210,8 @@ Async<void> publish_jobs(Program& program) {
     co_await prepare_topic(program, topic);
     co_return;
   }
-  if (updated_check(program).backlog() >= kBacklogMax) co_return;
-
-  const std::string value = std::to_string(program.observations().writes.next_number());
-  const kv::Publication job{.value = value,
-                            .delay_ms = program.prng().chance(1, 5) ? kQueueDelayMs : 0};
-  const auto publish = [&](const auto& done) { topic.publish(program.client(), job, {}, done); };
-  const client::Outcome outcome = co_await program.call(publish);
-  if (program.record("publish", outcome)) updated_check(program).published(value);
+  if (updated_queue_check(program).backlog() < kBacklogMax)
+    co_await publish_some_jobs(program, topic);
 }
 
 Async<void> work_in_shared_group(Program& program) {

@@ -13,6 +13,7 @@
 #include "core/ledger/block.hpp"
 #include "core/ledger/cluster_clock.hpp"
 #include "core/paxos/membership.hpp"
+#include "sim/checks/message_list.hpp"
 #include "sim/checks/model.hpp"
 
 namespace paxledger::sim {
@@ -35,7 +36,7 @@ class AgreedHistory {
   // `first`: the voters of the new cluster.
   explicit AgreedHistory(paxos::Membership first) { epochs_.push_back({std::move(first), {}}); }
 
-  // Applies the next block. Returns what is wrong with it, or nothing.
+  // Applies the next block. Returns "rule: what is wrong with it", or nothing.
   std::string append(const ledger::Block& block);
 
   [[nodiscard]] Height height() const { return Height(blocks_.size()); }
@@ -71,6 +72,9 @@ class AgreedHistory {
   [[nodiscard]] Version version() const { return store_.version(); }
   [[nodiscard]] const kv::StateMachine& store() const { return store_; }
   [[nodiscard]] const Model& model() const { return model_; }
+  [[nodiscard]] const MessageList& messages() const { return messages_; }
+  // Leaves out the leases of unfinished uploads, which outlast a run.
+  [[nodiscard]] bool has_leases() const;
   // Tells whether a transaction without writes had these results at some moment of this revision.
   [[nodiscard]] bool explains_view(std::string_view transaction, Revision revision,
                                    std::string_view results) const;
@@ -84,6 +88,10 @@ class AgreedHistory {
     Revision since;
     Model::State items;
   };
+  // Returns what append() does.
+  std::string apply(std::string_view bytes, const kv::Command& command, kv::Location at);
+  // Returns how the command has taken effect twice, or nothing.
+  std::string keep_outcome(const kv::Command& command, const Outcome& outcome);
   void follow_marks();
   // Runs the command in the model, unless its session or the version refuses it. Returns how the
   // model differs from `effect`, or nothing.
@@ -94,6 +102,7 @@ class AgreedHistory {
   ledger::ClusterClock clock_;
   kv::StateMachine store_;  // decides only which sessions are open
   Model model_;
+  MessageList messages_;
   std::vector<Marks> marks_ = std::vector<Marks>(1);
   Height last_prune_;  // of the last block that has a Prune
   std::map<std::pair<SessionId, Sequence>, std::vector<Outcome>> outcomes_;

@@ -2,22 +2,35 @@
 
 #include <span>
 
+#include "core/kv/topics/ranges.hpp"
+
 namespace paxledger::sim {
 
-void BusCheck::follow(const Model& model) {
-  const std::size_t seen = std::exchange(changes_seen_, model.changes().size());
-  for (const Model::Change& change : std::span(model.changes()).subspan(seen)) {
+void BusCheck::follow(const AgreedHistory& history) {
+  const std::vector<Model::Change>& changes = history.model().changes();
+  const std::size_t seen = std::exchange(changes_seen_, changes.size());
+  for (const Model::Change& change : std::span(changes).subspan(seen)) {
+    follow_messages(history.messages(), change.revision);
     const std::size_t mark = change.key.find('#');
-    if (mark == std::string::npos) continue;
+    if (mark == std::string::npos || !change.item) continue;
     const std::string topic = change.key.substr(0, mark);
     const std::string_view rest = std::string_view(change.key).substr(mark + 1);
-    const std::uint64_t number =
-        std::strtoull(change.key.c_str() + change.key.rfind('/') + 1, nullptr, 10);
-    if (topic == kRequestTopic) follow_request(change, rest.substr(rest.find('#') + 1), number);
-    if (!topic.starts_with(kNewsPrefix) || !change.item) continue;
-    if (rest.starts_with("subscriber/")) follow_place(change.item->value);
-    if (!rest.starts_with("topic/message/")) continue;
-    news_[number] = {change.key, topic, change.item->value};
+    if (topic == kRequestTopic) follow_request(change, rest.substr(rest.find('#') + 1));
+    if (topic.starts_with(kNewsPrefix) && rest.starts_with("subscriber/"))
+      follow_place(change.item->value);
+  }
+  follow_acknowledgements(history.messages());
+}
+
+void BusCheck::follow_messages(const MessageList& messages, std::uint64_t through) {
+  for (auto each = messages.all().upper_bound(messages_seen_);
+       each != messages.all().end() && each->first <= through; ++each) {
+    const auto& [number, message] = *each;
+    messages_seen_ = number;
+    if (message.list.ends_with(kv::kPartsName)) continue;
+    const std::string topic(kv::topic_of(message.list));
+    if (topic == kRequestTopic) requests_[number] = {message.value};
+    if (topic.starts_with(kNewsPrefix)) news_[number] = {topic, messages.bytes_of(number)};
     if (topic != kArchivedTopic) continue;
     for (auto* const numbers : {&owed_, &unacknowledged_, &never_acknowledged_}) {
       numbers->insert(number);
@@ -55,24 +68,38 @@ void BusCheck::acknowledged(std::uint64_t number) {
   never_acknowledged_.erase(number);
 }
 
-// The changes of a revision come in the order of their keys: reply, dead, held, open, message.
-void BusCheck::follow_request(const Model::Change& change, std::string_view kind,
-                              std::uint64_t number) {
-  if (kind.starts_with("topic/message/") && change.item) requests_[number] = {change.item->value};
-  const auto found = requests_.find(number);
-  if (found == requests_.end()) return;
-  Request& request = found->second;
-  const std::string subject = "reply: request " + std::to_string(number);
-  if (change.item && (kind.starts_with("reply/") || kind.starts_with("dead/"))) {
-    if (request.reply || request.dead) violation_ = subject + " has ended twice";
-    (kind.starts_with("reply/") ? request.reply : request.dead) = change.item->value;
-    request.replied_at = change.revision;
-    ++ended_requests_;
-  } else if (change.item && kind.starts_with("held/")) {
-    request.was_taken = true;
-  } else if (!change.item && kind.starts_with("open/") && request.replied_at != change.revision) {
-    violation_ = subject + " was acknowledged without a reply";
+void BusCheck::follow_request(const Model::Change& change, std::string_view kind) {
+  const std::uint64_t number = kv::number_in(change.key).value();
+  if (kind.starts_with("held/") || kind.starts_with("holder/")) {
+    const kv::Entry holder{change.key, change.item->value};
+    const std::uint64_t first =
+        kind.starts_with("held/") ? number : kv::first_of_holder(holder).value();
+    for (auto each = requests_.lower_bound(first); each != requests_.upper_bound(number); ++each)
+      each->second.was_taken = true;
   }
+  const auto found = requests_.find(number);
+  if (found == requests_.end() || !(kind.starts_with("reply/") || kind.starts_with("dead/")))
+    return;
+  Request& request = found->second;
+  if (request.reply || request.dead)
+    violation_ = "reply: request " + std::to_string(number) + " has ended twice";
+  (kind.starts_with("reply/") ? request.reply : request.dead) = change.item->value;
+  ++ended_requests_;
+  if (request.reply) ++replies_;
+}
+
+// Both have followed the same commands, so each acknowledgement must have its reply by now.
+void BusCheck::follow_acknowledgements(const MessageList& messages) {
+  const kv::GroupKeys servers(kv::TopicKeys(kRequestTopic), kServingGroup);
+  const auto group = messages.groups().find(servers.prefix);
+  if (group == messages.groups().end()) return;
+  const std::vector<std::uint64_t>& all = group->second.acknowledged();
+  const std::size_t seen = std::exchange(acknowledgements_seen_, all.size());
+  for (const std::uint64_t number : std::span(all).subspan(seen)) {
+    if (!requests_.at(number).reply)
+      violation_ = "reply: request " + std::to_string(number) + " was acknowledged without a reply";
+  }
+  if (replies_ > all.size()) violation_ = "reply: one is stored without its acknowledgement";
 }
 
 void BusCheck::check_no_reply_is_left(const Model& model) {

@@ -21,7 +21,9 @@ void CoordinationCheck::check_lease(LeaseId lease) {
                std::to_string(early.count()) + " µs early";
 }
 
-void CoordinationCheck::follow(const Model& model, Instant now) {
+void CoordinationCheck::follow(const AgreedHistory& history, Instant now) {
+  const Model& model = history.model();
+  published_ = history.messages().published(kJobsList).size();
   for (const std::uint64_t lease : std::span(model.expired()).subspan(expired_at_.size())) {
     expired_at_[LeaseId(lease)] = now;
     check_lease(LeaseId(lease));
@@ -37,10 +39,8 @@ void CoordinationCheck::follow(const Model& model, Instant now) {
       if (token_ >= before) continue;
       violation_ = "lock: the holder with token " + std::to_string(token_) +
                    " writes after that with " + std::to_string(before);
-    } else if (change.key.starts_with(std::string(kJobsTopic) + "#topic/message/")) {
-      ++undelivered_;
     } else if (change.key.starts_with(kDonePrefix)) {
-      --undelivered_;
+      ++done_;
       if (change.item->version > 1) violation_ = "topic: " + change.key + " was acknowledged twice";
     }
   }

@@ -5,10 +5,9 @@
 #include <map>
 #include <string>
 
-#include "sim/checks/model.hpp"
-
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "sim/checks/agreed_history.hpp"
 
 namespace paxledger::sim {
 
@@ -16,6 +15,7 @@ namespace paxledger::sim {
 inline constexpr std::string_view kWorkersPrefix = "work/";
 inline constexpr std::string_view kGuardedKey = "work/guarded";  // has the token of its writer
 inline constexpr std::string_view kJobsTopic = "work/jobs";
+inline constexpr std::string_view kJobsList = "work/jobs#topic/";
 inline constexpr std::string_view kDonePrefix = "work/done/";  // the number of a message follows
 
 // The rules. Each violation starts with the name of its rule.
@@ -29,11 +29,11 @@ class CoordinationCheck {
   [[nodiscard]] std::int64_t fastest_ppm() const { return fastest_ppm_; }
   void confirmed(LeaseId lease, Instant sent, Duration ttl);
   // Call it when the model has run further commands, which were decided by `now`.
-  void follow(const Model& model, Instant now);
+  void follow(const AgreedHistory& history, Instant now);
   // Nothing if all is well.
   [[nodiscard]] const std::string& violation() const { return violation_; }
   // Messages that were published and not acknowledged.
-  [[nodiscard]] std::uint64_t undelivered() const { return undelivered_; }
+  [[nodiscard]] std::uint64_t undelivered() const { return published_ - done_; }
   // Returns when the last renewal of the lease was decided; never() if it has had none.
   [[nodiscard]] Instant renewed_at(LeaseId lease) const {
     return renewed_at_.contains(lease) ? renewed_at_.at(lease) : Instant::never();
@@ -49,7 +49,8 @@ class CoordinationCheck {
   std::size_t renewals_seen_ = 0;
   std::size_t changes_seen_ = 0;
   std::uint64_t token_ = 0;
-  std::uint64_t undelivered_ = 0;
+  std::uint64_t published_ = 0;
+  std::uint64_t done_ = 0;
   std::string violation_;
 };
 

@@ -10,7 +10,9 @@ Model::Answer run_or_adopt(Model& model, std::string_view command, const kv::Eff
                            const kv::StateMachine& store) {
   model.set_sender(effect.owner);
   const kv::CommandKind kind = kv::read_layout(command)->kind;
-  const bool is_of_topics = kind >= kv::CommandKind::publish && kind <= kv::CommandKind::tend_topic;
+  const bool is_of_topics =
+      (kind >= kv::CommandKind::publish && kind <= kv::CommandKind::tend_topic) ||
+      (kind >= kv::CommandKind::append && kind <= kv::CommandKind::restore_messages);
   if (effect.repeated || kind == kv::CommandKind::mirror_revision ||
       !(is_of_topics || std::ranges::any_of(effect.changes, &kv::Change::is_computed)))
     return model.run(command);

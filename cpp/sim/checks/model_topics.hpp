@@ -1,4 +1,4 @@
-// The model has no rules for topics: sim/checks/queue_check.hpp checks their promises instead. It
+// The model has no rules for topics: sim/checks/message_list.hpp checks their promises instead. It
 // takes over what their commands did, so that it still judges all reads, watches and other
 // commands.
 #pragma once

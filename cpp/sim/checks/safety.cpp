@@ -268,7 +268,9 @@ void SafetyCheck::block_decided(NodeId node, const ledger::Block& block) {
     violated("chosen", node, "decides " + where() + " without a quorum that accepted it durably");
   }
   const std::string complaint = history_.append(block);
-  if (!complaint.empty()) violated("exactly-once", node, complaint);
+  if (complaint.empty()) return;
+  const std::size_t colon = complaint.find(": ");
+  violated(complaint.substr(0, colon), node, complaint.substr(colon + 2));
 }
 
 void SafetyCheck::block_read(NodeId node, Height height, const SharedBytes& bytes) {

@@ -37,6 +37,8 @@ std::string VersionCheck::follow(const AgreedHistory& history) {
   if (newest() == kFirstVersion) return {};
   for (const paxos::Member& voter : history.newest_epoch().membership.voters()) {
     if (directories_[voter] >= newest()) continue;
+    // V0: the first block waits for no directory. stores() checks that a founder raises its own.
+    if (newest() == at(Height(1)) && history.epoch(Epoch(1))->membership.contains(voter)) continue;
     return "version: decides " + describe_block(block) +
            ", although an older program could open the directory of voter " + name(voter.node);
   }

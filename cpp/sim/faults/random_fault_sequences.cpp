@@ -212,7 +212,10 @@ void RandomFaults::replace_disks_from(std::size_t index) {
   if (index == world_.nodes().size()) return;
   const NodeId next = world_.nodes()[index];
   const auto is_content = [this](NodeId node) {
-    return world_.running(node) && world_.upkeep_status(node).copies == world_.nodes().size();
+    if (!world_.running(node)) return false;
+    const upkeep::Status& status = world_.upkeep_status(node);
+    return status.copies == world_.nodes().size() &&
+           status.messages.state == upkeep::KeptMessages::State::complete;
   };
   when([=, this] { return std::ranges::all_of(world_.nodes(), is_content) && may_lose(next); },
        [=, this] {

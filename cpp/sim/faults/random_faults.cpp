@@ -138,6 +138,21 @@ void RandomFaults::install(NodeId node, Version program) {
   act_({.kind = FaultKind::install, .node = node, .amount = program.value(), .draw = prng_.next()});
 }
 
+// Nodes often crash while the cluster converts its topics.
+void RandomFaults::upgrade_all() {
+  constexpr int kLooks = 1500;
+  const bool has_keys = world_.history().version() < kv::kRunsVersion;
+  const Version wanted = has_keys && prng_.chance(1, 2) ? kv::kRunsVersion : kNextVersion;
+  for (const NodeId each : world_.nodes()) {
+    if (world_.program(each) >= wanted) continue;
+    after_(milliseconds(prng_.between(1, 300)), [this, each, wanted] { install(each, wanted); });
+  }
+  if (!has_keys || !(profile_.faults.crashes || profile_.faults.kills)) return;
+  const auto converts = [this] { return world_.history().messages().counts().converted > 0; };
+  when(
+      converts, [this] { crash_some(); }, kLooks);
+}
+
 // Nodes go back to an old program at any time, also when that is too late, and with an empty disk.
 void RandomFaults::change_programs() {
   const NodeId node = choose_node();
@@ -145,10 +160,7 @@ void RandomFaults::change_programs() {
       static_cast<Version::rep>(prng_.between(kVersionMin.value(), kv::kVersionMax.value())));
   switch (prng_.below(5)) {
     case 0:
-      for (const NodeId each : world_.nodes()) {
-        if (world_.program(each) == kNextVersion) continue;
-        after_(milliseconds(prng_.between(1, 300)), [this, each] { install(each, kNextVersion); });
-      }
+      upgrade_all();
       break;
     case 1:
       install(node, kNextVersion);
@@ -207,9 +219,11 @@ bool RandomFaults::may_lose(NodeId chosen) const {
                                     });
   const std::size_t voters = newest.voters().size();
   return static_cast<std::size_t>(others) >= voters - (voters - 1) / 2 &&
-         std::all_of(wanted_.begin(), wanted_.end(), [&](const auto& wanted) {
-           return wanted.first != newest.epoch() || tolerates(wanted.second, chosen);
-         });
+         std::all_of(wanted_.begin(), wanted_.end(),
+                     [&](const auto& wanted) {
+                       return wanted.first != newest.epoch() || tolerates(wanted.second, chosen);
+                     }) &&
+         !world_.has_last_copy_of_message(chosen);
 }
 
 bool RandomFaults::tolerates(const std::vector<NodeId>& voters, NodeId lost) const {

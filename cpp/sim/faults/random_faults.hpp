@@ -53,6 +53,7 @@ class RandomFaults {
   void disturb_clock(NodeId node);
   void change_members();
   void change_programs();
+  void upgrade_all();
   void install(NodeId node, Version program);
 
   // --- sequences of faults (random_fault_sequences.cpp)

@@ -1,5 +1,7 @@
 #include "sim/phases/full_queue.hpp"
 
+#include <algorithm>
+
 namespace paxledger::sim {
 
 void Simulation::FullQueue::run() {
@@ -7,20 +9,22 @@ void Simulation::FullQueue::run() {
   groups_.emplace_back(topic_, "a");
   if (prng().chance(1, 3)) groups_.emplace_back(topic_, "b");
   // A single group may also come when the cluster is full.
-  const bool has_groups = groups_.size() > 1 || prng().chance(1, 2);
-  for (const kv::GroupKeys& group : has_groups ? groups_ : Groups()) join(group);
-  must("a delayed job", kv::Publish{publication("later", kHourMs), 0});
-  publish_until_full();
-  if (has_groups) {
-    const std::string prefix = kv::GroupKeys(topic_, "further").prefix;
-    expect(ErrorCode::too_large, "a further group",
-           in_session(kv::EditTopic{{prefix, Edit().encode()}}));
+  if (groups_.size() > 1 || prng().chance(1, 2)) {
+    for (const kv::GroupKeys& group : groups_) join(group);
   }
-  must("a put beside the reserve", kv::Put{"other/0", "0"});
+  must("a delayed job", kv::Append{publication("later", kHourMs)});
+  publish_until_full();
+  kv::AppendWriter other;
+  other.add({kv::TopicKeys("mail").prefix, "small"});
+  must("a message for another topic", kv::Append{other.encode()});
+  must("a put beside the full topic", kv::Put{"other/0", "0"});
   if (prng().chance(1, 2)) put_until_full();
-  must("the retention", kv::EditTopic{{topic_.prefix, Edit{Action::retain_until_acked}.encode()}});
   for (const kv::GroupKeys& group : groups_) drain(group);
-  purge();
+
+  const kv::Step clear{kv::Step::Kind::remove, {"other/", "other0"}};
+  must("a delete", kv::Transaction{kv::TransactionWriter().then(clear).encode()});
+  if (!failed()) publish_until_full();
+  if (!failed()) purge();
   if (!failed()) restore_delays();
   report_to(old_);
 }
@@ -28,15 +32,15 @@ void Simulation::FullQueue::run() {
 kv::CommandResult Simulation::FullQueue::must(const std::string& what,
                                               const kv::Operation& operation) {
   kv::CommandResult result = expect(ErrorCode::ok, what, in_session(operation));
-  if (store().memory_bytes() > bound_)
+  if (store().memory_bytes() > kLimit + kLimit / 2)
     violated("the data has " + std::to_string(store().memory_bytes()) + " bytes after " + what);
   return result;
 }
 
-std::optional<kv::CommandResult> Simulation::FullQueue::may(const std::string& what,
+std::optional<kv::CommandResult> Simulation::FullQueue::may(Reason limit, const std::string& what,
                                                             const kv::Operation& operation) {
   kv::CommandResult result = expect(std::nullopt, what, in_session(operation));
-  if (result.code != ErrorCode::ok && result.reason != Reason::data_limit)
+  if (result.code != ErrorCode::ok && result.reason != limit)
     violated("answers " + what + " with " + std::string(to_string(result.code)));
   if (failed() || result.code != ErrorCode::ok) return std::nullopt;
   return result;
@@ -44,9 +48,9 @@ std::optional<kv::CommandResult> Simulation::FullQueue::may(const std::string& w
 
 std::string Simulation::FullQueue::publication(std::string_view value,
                                                std::uint64_t delay_ms) const {
-  std::string list;
-  kv::Publication{topic_.prefix, value, delay_ms}.append_to(list);
-  return list;
+  kv::AppendWriter writer;
+  writer.add({topic_.prefix, value, delay_ms});
+  return writer.encode();
 }
 
 void Simulation::FullQueue::join(const kv::GroupKeys& group) {
@@ -54,45 +58,76 @@ void Simulation::FullQueue::join(const kv::GroupKeys& group) {
 }
 
 void Simulation::FullQueue::publish_until_full() {
-  const std::string list = publication(std::string(job_bytes_, 'j'));
-  while (const auto published = may("a job", kv::Publish{list, 0}))
-    jobs_.push_back(published->revision);
-  const std::uint64_t bytes_each = job_bytes_ + 200 + 550 * groups_.size();
-  if ((jobs_.size() + 1) * bytes_each < kLimit * 3 / 4)
-    violated("it is full with only " + std::to_string(jobs_.size()) + " jobs");
+  constexpr std::uint64_t kLengthBytes = 2;  // that a command stores with each job
+  const std::string job(job_bytes_, 'j');
+  const auto kept_bytes = [&] {
+    return messages().kept(topic_.prefix).size() * (job_bytes_ + kLengthBytes);
+  };
+  for (bool has_room = true; has_room;) {
+    const bool is_over = kept_bytes() > kBudget / 2;
+    kv::AppendWriter batch;
+    for (std::uint64_t left = prng().between(1, 5); left > 0; --left)
+      batch.add({topic_.prefix, job});
+    const std::uint64_t dropped = messages().dropped("finished");
+    has_room = may(Reason::message_limit, "a job", kv::Append{batch.encode()}).has_value();
+    if (has_room && is_over && messages().dropped("finished") == dropped)
+      return violated("a topic grows beyond half of the budget");
+  }
+  if (kept_bytes() < kBudget / 2 - kBudget / 16)
+    violated("a topic is full with only " + std::to_string(kept_bytes()) + " bytes");
+  for (const std::uint64_t number : messages().kept(topic_.prefix)) {
+    const auto has_finished = [&](const kv::GroupKeys& group) {
+      return messages().groups().contains(group.prefix) && model_of(group).has_finished(number);
+    };
+    if (std::ranges::all_of(groups_, has_finished))
+      violated("the finished job " + std::to_string(number) + " stops a publish");
+  }
 }
 
 void Simulation::FullQueue::put_until_full() {
-  bound_ += kLimit;  // The puts take the place of the reserve.
+  is_memory_full_ = true;
   int count = 0;
   for (const std::size_t bytes : {2000U, 200U}) {
     const std::string value(bytes, 'o');
-    while (may("a put", kv::Put{"other/" + std::to_string(count), value})) ++count;
+    while (may(Reason::data_limit, "a put", kv::Put{"other/" + std::to_string(count), value}))
+      ++count;
   }
 }
 
+// MessageList checks that the jobs come in their order, and each once.
 void Simulation::FullQueue::drain(const kv::GroupKeys& group) {
-  std::deque<Revision> expected = jobs_;
-  LeaseId lease;
-  while (!expected.empty() && !failed()) {
-    if (lease == kNoLease || prng().chance(1, 4)) lease = restart_member(group, lease);
-    const auto count = static_cast<std::uint32_t>(prng().between(1, 3));
-    auto result = may("a take", kv::Take{{group.prefix, kv::Take::Request{lease, count}.encode()}});
-    if (!result)
-      result =
-          must("a take of one job", kv::Take{{group.prefix, kv::Take::Request{lease}.encode()}});
-    if (prng().chance(1, 20)) crash_all();
-    const auto taken = kv::Take::Taken::of(result->value.view());
-    if (taken.messages.empty()) violated("a take gives nothing, although jobs wait");
-    for (const auto& job : taken.messages) {
-      if (expected.empty() || job.number != expected.front())
-        return violated("job " + std::to_string(job.number.value()) + " comes out of turn");
-      expected.pop_front();
-      const kv::Settlement held{.message = job.number, .token = result->revision, .lease = lease};
-      prng().chance(failures_in_four_, 4) ? fail_job(group, held) : finish_job(group, job.number);
-    }
+  const auto has_ended = [&](std::uint64_t job) {
+    return model_of(group).has_finished(job) || model_of(group).is_dead(job);
+  };
+  LeaseId lease = restart_member(group, kNoLease);
+  while (!failed() && !std::ranges::all_of(messages().kept(topic_.prefix), has_ended)) {
+    if (prng().chance(1, 4)) lease = restart_member(group, lease);
+    const bool is_blocked = kv::has_too_many_failures(store().tree(), group);
+    if (work(group, lease)) continue;
+    if (!is_blocked && !kv::has_too_many_failures(store().tree(), group))
+      return violated("a take gives nothing, although jobs wait");
+    must("the end of the dead letters",
+         kv::EditTopic{{group.prefix, Edit{Action::drop_dead, 0, UINT64_MAX}.encode()}});
   }
   must("a member that leaves", kv::Settle{{group.prefix, {}}, lease});
+}
+
+bool Simulation::FullQueue::work(const kv::GroupKeys& group, LeaseId lease) {
+  const auto count = static_cast<std::uint32_t>(prng().between(1, 6));
+  auto result = may(Reason::data_limit, "a take",
+                    kv::Take{{group.prefix, kv::Take::Request{lease, count}.encode()}});
+  if (!result)
+    result = must("a take of one job", kv::Take{{group.prefix, kv::Take::Request{lease}.encode()}});
+  if (prng().chance(1, 20)) crash_all();
+  const auto taken = kv::Take::Taken::of(result->value.view());
+  for (const kv::Take::Given& given : taken.given) {
+    const kv::Settlement jobs{.message = given.numbers.first,
+                              .token = result->revision,
+                              .lease = lease,
+                              .further = static_cast<std::uint32_t>(given.numbers.size() - 1)};
+    prng().chance(failures_in_four_, 4) ? fail_jobs(group, jobs) : finish_jobs(group, jobs);
+  }
+  return !taken.given.empty();
 }
 
 LeaseId Simulation::FullQueue::restart_member(const kv::GroupKeys& group, LeaseId lease) {
@@ -103,57 +138,47 @@ LeaseId Simulation::FullQueue::restart_member(const kv::GroupKeys& group, LeaseI
   return LeaseId(kv::EditTopic::Edited::of(granted.value.view()).count);
 }
 
-void Simulation::FullQueue::fail_job(const kv::GroupKeys& group, kv::Settlement job) {
+void Simulation::FullQueue::fail_jobs(const kv::GroupKeys& group, kv::Settlement jobs) {
   const std::string error = '"' + std::string(kv::kLabelBytesMax - 2, 'e') + '"';
-  const bool is_dead = prng().chance(1, 2);
-  job.verdict = is_dead ? kv::Settlement::Verdict::dead : kv::Settlement::Verdict::failed;
-  job.delay_ms = kHourMs;
-  job.error = error;
+  jobs.verdict = kv::Settlement::Verdict::dead;
+  jobs.error = error;
   std::string list;
-  job.append_to(list);
+  jobs.append_to(list);
   must("the report of a failure", kv::Settle{{group.prefix, list}});
-  failed_jobs_.insert(job.message);
-  if (is_dead) dead_jobs_.insert(job.message);
 }
 
-void Simulation::FullQueue::finish_job(const kv::GroupKeys& group, Revision job) {
-  using Kind = kv::Step::Kind;
-  constexpr std::size_t kKeysBytes = 350;  // of the result and the counter
-  const std::size_t share = (job_bytes_ + 180) / groups_.size();
-  kv::TransactionWriter writer;
-  for (const std::string& prefix : {group.held_prefix(), group.open_prefix()})
-    writer.then({Kind::remove, {kv::with_number(prefix, job)}});
-  if (share >= kKeysBytes) {
-    const std::string key = "result/" + std::to_string(++results_);
-    writer.then({Kind::put, {key}, std::string(share - kKeysBytes, 'r')});
-    writer.then({.kind = Kind::put, .keys = {"results"}, .value = "1", .increments = true});
-    if (groups_.size() > 1) bound_ += share;  // Another group may keep the job.
-  }
-  must("a transaction that acknowledges", kv::Transaction{writer.encode()});
-  if (kv::decimal_in(store().find("results").value_or(kv::Entry()).value) != results_)
-    violated("the counter differs from the " + std::to_string(results_) + " results");
+// Only the first group publishes further jobs, so that the other one gets them too.
+void Simulation::FullQueue::finish_jobs(const kv::GroupKeys& group, const kv::Settlement& jobs) {
+  kv::AppendWriter writer;
+  writer.acknowledge(group.prefix, jobs);
+  const bool has_room = store().runs().totals().bytes < kBudget * 2 / 3 && !is_memory_full_;
+  if (has_room && &group == groups_.data() && further_jobs_-- > 0)
+    writer.add({topic_.prefix, std::string(job_bytes_, 'j')});
+  must("an acknowledgement", kv::Append{writer.encode()});
 }
 
 void Simulation::FullQueue::purge() {
+  MessageList::Numbers dead = messages().kept(topic_.prefix);
+  const std::size_t living = std::erase_if(dead, [this](std::uint64_t job) {
+    return std::ranges::none_of(groups_,
+                                [&](const auto& group) { return model_of(group).is_dead(job); });
+  });
   const kv::CommandResult result =
       must("a purge", kv::EditTopic{{topic_.prefix, Edit{Action::purge, 0, UINT64_MAX}.encode()}});
   const std::uint64_t count = kv::EditTopic::Edited::of(result.value.view()).count;
   const std::uint64_t delayed = 1;
-  if (count != failed_jobs_.size() - dead_jobs_.size() + delayed)
-    violated("a purge counts " + std::to_string(count) + " jobs");
-  std::set<Revision> left;
-  for (kv::NumberedWalk job(store().tree(), topic_.message_prefix()); job; job.advance())
-    left.insert(job.number);
-  if (left != dead_jobs_) violated("a purge leaves other jobs than the dead ones");
+  if (count != living + delayed) violated("a purge counts " + std::to_string(count) + " jobs");
+  if (messages().kept(topic_.prefix) != dead)
+    violated("a purge leaves other jobs than the dead ones");
 }
 
 void Simulation::FullQueue::restore_delays() {
   using std::chrono::milliseconds;
   const kv::Step clear{kv::Step::Kind::remove, {"a", "z"}};
   must("a delete", kv::Transaction{kv::TransactionWriter().then(clear).encode()});
-  must("a delayed job", kv::Publish{publication("old", 1200), 0});
+  must("a delayed job", kv::Append{publication("old", 1200)});
   pass(milliseconds(800));
-  must("a delayed job", kv::Publish{publication("new", 500), 0});
+  must("a delayed job", kv::Append{publication("new", 500)});
 
   ScriptedCluster next(old_, "queue");
   next.open_session();

@@ -152,7 +152,15 @@ std::string Simulation::Healing::lack_of(NodeId node) {
   const Height sound = world_.excuses().first_sound(world_.history());
   auto read = world_.read_history(node, first, has_base && sound <= first);
   if (read && has_base && sound > first) read = world_.read_history(node, sound, true);
-  return read ? "" : "cannot read its history: " + read.error().message;
+  return read ? lack_of_messages(node) : "cannot read its history: " + read.error().message;
+}
+
+std::string Simulation::Healing::lack_of_messages(NodeId node) {
+  if (!world_.running(node)) return "is down";
+  if (world_.upkeep_status(node).messages.state != upkeep::KeptMessages::State::complete)
+    return "does not say that it has all kept messages";
+  const auto read = world_.read_kept_messages(node);
+  return read ? "" : "cannot read a kept message: " + read.error().message;
 }
 
 }  // namespace paxledger::sim

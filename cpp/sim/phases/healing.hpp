@@ -1,5 +1,5 @@
-// A phase at the end of a run: all holes heal, and each node has the history that it should keep.
-// Then some runs prune, and no pruned value may be left.
+// A phase at the end of a run: all holes heal, and each node has the history that it should keep,
+// and all kept messages. Then some runs prune, and no pruned value may be left.
 #pragma once
 
 #include <functional>
@@ -21,6 +21,7 @@ class Simulation::Healing : EndPhase {
   void await_nodes(const std::string& rule, const std::function<std::string(NodeId)>& lack);
   // Returns what the node lacks of the history that it should keep; empty if nothing.
   [[nodiscard]] std::string lack_of(NodeId node);
+  [[nodiscard]] std::string lack_of_messages(NodeId node);
 };
 
 }  // namespace paxledger::sim

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sim/phases/healing.hpp"
+#include "sim/phases/upgrade.hpp"
 #include "sim/programs/programs.hpp"
 #include "sim/run/timed_requests.hpp"
 
@@ -10,6 +11,9 @@ namespace paxledger::sim {
 
 void Simulation::Recovery::run() {
   await_service();
+  // The real client waits with its topics for version 6.
+  if (!run_.failed() && run_.programs_ && world_.history().version() < kv::kRunsVersion)
+    Upgrade(run_).run();
   if (!run_.failed()) await_clients();
 }
 

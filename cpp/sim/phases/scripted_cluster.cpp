@@ -3,12 +3,12 @@
 namespace paxledger::sim {
 namespace {
 
-Plan plan_after(const Plan& old, std::uint64_t data_bytes_max) {
+Plan plan_after(const Plan& old, const Limits& limits) {
   Plan plan;
   plan.seed = ~old.seed;
   plan.profile = Profile::usual();
   plan.profile.options.nodes = old.profile.options.nodes;
-  plan.profile.options.limits.data_bytes_max = data_bytes_max;
+  plan.profile.options.limits = limits;
   plan.profile.work.clients = 0;
   return plan;
 }
@@ -16,8 +16,8 @@ Plan plan_after(const Plan& old, std::uint64_t data_bytes_max) {
 }  // namespace
 
 Simulation::ScriptedCluster::ScriptedCluster(const Simulation& old, std::string rule,
-                                             std::uint64_t data_bytes_max)
-    : run_(plan_after(old.plan_, data_bytes_max)), rule_(std::move(rule)) {
+                                             const Limits& limits)
+    : run_(plan_after(old.plan_, limits)), rule_(std::move(rule)) {
   run_.on_answer_ = [this](const Answered& answered) {
     if (answered.request.key != asked_) return true;
     const auto* const result = std::get_if<kv::CommandResult>(&answered.reply.what);

@@ -13,7 +13,7 @@ class Simulation::ScriptedCluster {
   static constexpr Duration kTimeout = std::chrono::seconds(2);
 
   // The cluster has as many nodes as `old`. The texts of its own violations begin with `rule`.
-  ScriptedCluster(const Simulation& old, std::string rule, std::uint64_t data_bytes_max = 0);
+  ScriptedCluster(const Simulation& old, std::string rule, const Limits& limits = {});
 
   World& world() { return *run_.world_; }
   Prng& prng() { return run_.timing_; }

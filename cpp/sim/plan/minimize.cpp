@@ -126,6 +126,7 @@ class Minimizer {
     lower(&WorkProfile::operations, 1);
     lower(&WorkProfile::keys, 1);
     lower(&WorkProfile::close_permille, 0);
+    lower(&WorkProfile::topic_commands, 0);
     if (best_.profile.programs.count > 0) simplify_programs();
   }
 

@@ -53,6 +53,7 @@ void visit(In& in, WorkProfile& work) {
   in.number("watchers", work.watchers, 0, 1000);
   in.number("workers", work.workers, 0, 1000);
   in.number("members", work.members, 0, 8);
+  in.number("topic_commands", work.topic_commands, 0, kAny);
   in.number("session_ms", work.session_ms, kv::kSessionMillisecondsMin,
             kv::kSessionMillisecondsMax);
   in.number("close_permille", work.close_permille, 0, 1000);
@@ -93,6 +94,8 @@ void visit(In& in, Limits& limits) {
   in.number("catch_up_bytes", limits.catch_up_bytes, 1, kAny);
   in.number("checkpoint_bytes", limits.checkpoint_bytes, 1, 1 << 30);
   in.number("data_bytes_max", limits.data_bytes_max, 0, kAny);
+  in.number("message_bytes_max", limits.message_bytes_max, 0, kAny);
+  in.number("recent_bytes_max", limits.recent_bytes_max, 0, kAny);
 }
 
 template <class In>

@@ -187,6 +187,22 @@ void draw_leadership(Prng& prng, Profile& profile) {
   }
 }
 
+// Messages pin blocks, which matters most where nodes prune. Half of the runs with the fault
+// `versions` begin in the form with keys, so that the cluster converts their topics.
+void draw_topics(Prng& prng, bool has_checkpoints, Profile& profile) {
+  const bool converts = profile.faults.versions && prng.chance(1, 2);
+  if (converts) profile.options.program_version = kVersionMin;
+  if (converts || prng.chance(has_checkpoints ? 3 : 1, 6))
+    profile.work.topic_commands = prng.between(20, 120);
+  // The imitated clients neither read from a disk nor give up a publish.
+  const WorkProfile& work = profile.work;
+  if (work.watchers + work.workers + work.members > 0) return;
+  Limits& limits = profile.options.limits;
+  if (prng.chance(1, 2)) limits.recent_bytes_max = prng.between(1, 3000);
+  if (prng.chance(1, 3) && profile.programs.count == 0)
+    limits.message_bytes_max = prng.between(500, 3000);
+}
+
 struct FaultName {
   std::string_view name;
   bool FaultProfile::*flag;
@@ -294,6 +310,7 @@ Profile Profile::draw(Prng& prng) {
   profile.work.full_queue = waits.chance(1, 12);
   profile.work.distance = waits.chance(1, 25);
   draw_leadership(waits, profile);
+  draw_topics(waits, has_checkpoints, profile);
   return profile;
 }
 
@@ -307,6 +324,7 @@ void Profile::use_programs(std::uint64_t count) {
   if (count == 0) return;
   work.tellers = work.watchers = work.workers = work.members = 0;
   if (programs.jobs) options.limits.data_bytes_max = 0;
+  options.limits.message_bytes_max = 0;
   network.duplicate_permille = 0;  // See Programs::judge().
 }
 
@@ -362,6 +380,7 @@ std::string Profile::describe() const {
   if (work.close_permille > 0) text += ", closed sessions";
   if (options.limits.checkpoint_bytes < Limits().checkpoint_bytes) text += ", snapshots";
   if (options.limits.data_bytes_max > 0) text += ", data limit";
+  if (options.limits.message_bytes_max > 0) text += ", budget";
   if (options.disk.prunes()) text += ", pruning";
   if (work.prunes_permille > 0) text += ", prune commands";
   if (options.disk.compressed_piece_bytes > 0) text += ", compression";
@@ -371,6 +390,7 @@ std::string Profile::describe() const {
   if (work.watchers > 0) text += ", watches";
   if (work.workers > 0) text += ", leases";
   if (work.members > 0) text += ", queue";
+  if (work.topic_commands > 0) text += ", topics";
   if (programs.count > 0) text += ", " + std::to_string(programs.count) + " programs";
   return text;
 }

@@ -69,6 +69,7 @@ struct WorkProfile {
   std::uint64_t watchers = 0;         // the same with watches (run/watchers.hpp)
   std::uint64_t workers = 0;          // and with leases, a lock and a topic (run/workers.hpp)
   std::uint64_t members = 0;          // of a group that the nodes hand messages to (run/queue.hpp)
+  std::uint64_t topic_commands = 0;   // that a user of topics sends (run/topic_user.hpp)
   std::uint64_t session_ms = 0;
   std::uint64_t close_permille = 0;  // a client with nothing to do closes its session
   std::uint64_t timeout_ms_max = 1000;

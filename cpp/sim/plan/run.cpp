@@ -10,9 +10,7 @@ Plan Plan::draw(std::uint64_t seed) {
   plan.seed = seed;
   Prng prng(Seed{seed});
   plan.profile = Profile::draw(prng);
-  // Planted bugs and stored hashes name the lower seeds, which must keep their runs.
-  constexpr std::uint64_t kRecordedSeeds = 10'000;
-  if (seed > kRecordedSeeds && seed % 8 == 0) plan.profile.use_bus();
+  if (seed % 8 == 0) plan.profile.use_bus();
   return plan;
 }
 

@@ -2,6 +2,7 @@
 
 #include "network/wire/client/client_codec.hpp"
 #include "servers/node/service/history_page.hpp"
+#include "sim/checks/message_pages.hpp"
 
 namespace paxledger::sim {
 
@@ -63,6 +64,8 @@ void NodeServer::receive(net::ConnectionId connection, const std::string& key,
   auto packet = wire::decode_requests(frame, world.cluster());
   invariant(packet && packet->refusals.empty(), "the client sends well-formed requests");
   for (wire::ClientRequest& request : packet->requests) {
+    if (const auto* const read = std::get_if<wire::MessagesRequest>(&request))
+      queries_[{connection, read->id}] = read->query;
     const bool is_for_node =
         service_->take(connection, key, request, {world.clock(id_), cluster_time()});
     if (!is_for_node) continue;
@@ -137,7 +140,18 @@ void NodeServer::read_disk(const node::ClientBlockRead& read) {
   });
 }
 
+void NodeServer::check_messages(net::ConnectionId connection, const wire::ClientReply& reply) {
+  const auto query = queries_.find({connection, wire::id_of(reply)});
+  const auto* const page = std::get_if<wire::ValueReply>(&reply);
+  if (query == queries_.end() || page == nullptr || page->code != ErrorCode::ok) return;
+  const std::string wrong =
+      compare_messages(environment_.world.history().messages(), query->second, page->value.view());
+  if (!wrong.empty())
+    environment_.report("delivery: node " + std::to_string(id_.value()) + " " + wrong);
+}
+
 void NodeServer::reply(net::ConnectionId connection, wire::ClientReply reply) {
+  check_messages(connection, reply);
   const auto found = connections_.find(connection);
   if (found == connections_.end()) return;
   wire::ReplyWriter writer(environment_.world.cluster(), id_);

@@ -44,6 +44,7 @@ class NodeServer final : public node::ReplySink {
   void schedule_read_timer();
   void read_disk_soon(const node::ClientBlockRead& read);
   void read_disk(const node::ClientBlockRead& read);
+  void check_messages(net::ConnectionId connection, const wire::ClientReply& reply);
   void drop_connections();
   [[nodiscard]] ClusterTime cluster_time() const;
 
@@ -55,6 +56,8 @@ class NodeServer final : public node::ReplySink {
   std::uint64_t replicas_ended_ = 0;
   std::map<RequestKey, RequestKey> service_keys_;  // by the key that the World has given
   std::map<net::ConnectionId, Connection*> connections_;
+  // Of the requests for messages, by their connection and id.
+  std::map<std::pair<net::ConnectionId, std::uint64_t>, kv::MessageQuery> queries_;
   net::ConnectionId last_connection_;
   Instant read_timer_at_ = Instant::never();
   std::set<kv::CommandKind> commands_;

@@ -145,7 +145,7 @@ std::string Programs::finish() {
     if (!activity.empty()) return program->host().process_name() + " still " + activity;
   }
   // The clients are still open, so this finds a lease that one of them renews by mistake.
-  if (!environment_.world.history().model().leases().empty()) return "a lease has not ended";
+  if (environment_.world.history().has_leases()) return "a lease has not ended";
   observations_.bus.check_no_reply_is_left(environment_.world.history().model());
 
   while (!running_.empty()) {
@@ -161,11 +161,11 @@ std::string Programs::finish() {
 }
 
 void Programs::follow_model() {
-  const Model& model = environment_.world.history().model();
-  environment_.report(observations_.writes.follow(model));
-  observations_.jobs.follow(model);
+  const AgreedHistory& history = environment_.world.history();
+  environment_.report(observations_.writes.follow(history.model()));
+  observations_.jobs.follow(history);
   environment_.report(observations_.jobs.take_violation());
-  observations_.bus.follow(model);
+  observations_.bus.follow(history);
   environment_.report(observations_.bus.take_violation());
 }
 

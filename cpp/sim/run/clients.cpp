@@ -68,6 +68,7 @@ Clients::Clients(const WorkProfile& work, Prng prng)
       watchers_(work, Prng(Seed{prng.next()})),
       workers_(work, Prng(Seed{prng.next()})),
       queue_(work, Prng(Seed{prng.next()})),
+      topic_user_(work, Prng(Seed{prng.next()})),
       clients_(work.clients) {}
 
 Duration Clients::timeout() {
@@ -89,6 +90,7 @@ void Clients::wake(std::size_t index, World& world) {
     watchers_.wake(world, finishing_);
     workers_.wake(world, finishing_);
     queue_.wake(world, finishing_);
+    topic_user_.wake(world, finishing_);
     if (auto wrong = queue_.take_violation(); !wrong.empty())
       violations_.push_back(std::move(wrong));
   }
@@ -249,7 +251,7 @@ void Clients::answered(const Answered& answered, World& world) {
   const auto request = requests_.extract(answered.request.key);
   if (request.empty()) {
     if (watchers_.answered(answered, world) || workers_.answered(answered, world) ||
-        queue_.answered(answered, world))
+        queue_.answered(answered, world) || topic_user_.answered(answered))
       return;
     if (auto wrong = bank_.answered(answered); !wrong.empty())
       violations_.push_back(std::move(wrong));
@@ -326,6 +328,7 @@ std::string Clients::unfinished() const {
   if (clients_.empty()) return {};
   const auto waits = [](const Client& client) { return !client.operations.empty(); };
   if (std::ranges::any_of(clients_, waits)) return "clients still wait";
+  if (!topic_user_.is_done()) return "the user of topics has not cleaned up";
   if (!queue_.is_done()) return "a message is neither acknowledged nor dead";
   return watchers_.idle() ? workers_.unfinished() : "a watcher has not seen all changes";
 }

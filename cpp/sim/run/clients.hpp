@@ -13,6 +13,7 @@
 #include "sim/plan/profile.hpp"
 #include "sim/run/bank.hpp"
 #include "sim/run/queue.hpp"
+#include "sim/run/topic_user.hpp"
 #include "sim/run/watchers.hpp"
 #include "sim/run/workers.hpp"
 #include "sim/world/world.hpp"
@@ -112,6 +113,7 @@ class Clients {
   Watchers watchers_;
   Workers workers_;
   Queue queue_;
+  TopicUser topic_user_;
   std::vector<Client> clients_;
   std::map<RequestKey, std::pair<std::size_t, std::uint64_t>> requests_;  // client and sequence
   std::vector<Operation> history_;

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 
+#include "core/kv/topics/ranges.hpp"
+#include "sim/run/topic_commands.hpp"
+
 namespace paxledger::sim {
 namespace {
 
 constexpr std::uint64_t kQueueOpenings = std::uint64_t{1} << 43;  // as kWorkerOpenings
-constexpr std::uint64_t kQueueMessagesMax = 16;
+constexpr std::uint64_t kQueueMessagesMax = 20;
 constexpr int kQueuePreparations = 3;
 constexpr auto kStarvedAfter = std::chrono::milliseconds(300);
 
@@ -26,7 +29,7 @@ void Queue::Actor::send(const kv::Operation& operation) {
 void Queue::wake(World& world, bool finishing) {
   if (actors_.empty()) return;
   finishing_ = finishing;
-  check_.follow(world.history().model());
+  check_.follow(world.history());
   is_done_ = has_published_last_ && actors_.front().command.empty() && check_.is_done();
   for (Actor& actor : actors_) {
     check_starvation(actor, world);
@@ -50,6 +53,7 @@ void Queue::ask(Actor& actor, World& world) {
   const NodeId node = nodes[prng_.below(nodes.size())];
   if (!world.running(node)) return;
   if (actor.session != SessionId(0) && actor.command.empty()) {
+    actor.version = world.history().version();
     actor.role == Role::publisher ? plan_publisher(actor) : plan_member(actor);
     if (actor.command.empty() && actor.role == Role::publisher) return;
   }
@@ -83,6 +87,8 @@ void Queue::ask(Actor& actor, World& world) {
 void Queue::plan_publisher(Actor& actor) {
   using Edit = kv::EditTopic::Edit;
   const kv::TopicKeys topic(kQueueTopic);
+  // Some topics keep the default retention.
+  if (prepared_ == kQueuePreparations - 1 && prng_.chance(1, 3)) ++prepared_;
   if (prepared_ == kQueuePreparations - 1)
     return actor.send(
         kv::EditTopic{{topic.prefix, Edit{kv::EditTopic::Action::retain_until_acked}.encode()}});
@@ -94,19 +100,22 @@ void Queue::plan_publisher(Actor& actor) {
   if (finishing_ ? std::exchange(has_published_last_, true)
                  : published_ >= kQueueMessagesMax || prng_.chance(3, 4))
     return;
-  std::string list;
-  for (std::uint64_t count = finishing_ ? 1 : prng_.between(1, 3); count > 0; --count) {
-    const std::string value = std::to_string(++published_);
-    kv::Publication message{topic.prefix, value,
-                            finishing_ || prng_.chance(1, 3) ? kQueueDelayMs : 0};
-    if (prng_.chance(1, 4)) {
+  std::vector<std::string> values(finishing_ ? 1 : prng_.between(1, 6));
+  const bool is_plain = values.size() >= kv::kRangeMessagesMin;  // so that it may become a range
+  std::vector<kv::Publication> messages;
+  for (std::string& value : values) {
+    value = std::to_string(++published_);
+    const bool is_delayed = finishing_ || (!is_plain && prng_.chance(1, 3));
+    kv::Publication message{topic.prefix, value, is_delayed ? kQueueDelayMs : 0};
+    if (prng_.chance(1, is_plain ? 12 : 4)) {
       message.id = value;
       message.id_ms = kQueueDelayMs;
-      message.append_to(list);
+      messages.push_back(message);
     }
-    message.append_to(list);
+    messages.push_back(message);
   }
-  actor.send(kv::Publish{list, 0});
+  const TopicCommands form(actor.version);
+  actor.send(form.publish(form.encode(messages)));
 }
 
 void Queue::plan_member(Actor& actor) {
@@ -123,28 +132,37 @@ void Queue::plan_member(Actor& actor) {
   const bool is_single = actor.role == Role::single;
   const kv::Take::Request wish{
       .lease = its.lease,
-      .count = is_single ? 1 : static_cast<std::uint32_t>(prng_.between(1, 4)),
+      .count = is_single ? 1 : static_cast<std::uint32_t>(prng_.between(1, 8)),
       .attempts_max = is_single ? 0U : 2U,
       .joined = *its.joined};
-  actor.send(kv::Take{{prefix, wish.encode()}});
+  actor.send(TopicCommands(actor.version).take(prefix, wish.encode()));
 }
 
 void Queue::plan_settlement(Actor& actor) {
   using Verdict = kv::Settlement::Verdict;
+  Actor::Memory& its = actor.its;
+  const std::string prefix = actor.keys().prefix;
+  if (!finishing_ && prng_.chance(1, 8)) {  // As a member does after a take without an answer.
+    its.held.clear();
+    return actor.send(kv::Settle{{prefix, {}}, its.lease});
+  }
+  // It may leave some for later, which splits a range.
+  const bool settles_all = finishing_ || prng_.chance(1, 2);
   std::string list;
-  for (kv::Settlement& each : actor.its.held) {
+  for (kv::Settlement each : std::exchange(its.held, {})) {
+    if (!settles_all && prng_.chance(1, 2)) {
+      its.held.push_back(each);
+      continue;
+    }
     if (!finishing_ && prng_.chance(1, 2))
       each.verdict =
           prng_.chance(1, 2) ? Verdict::failed : static_cast<Verdict>(prng_.between(2, 5));
     if (actor.role == Role::shared && prng_.chance(2, 3)) each.delay_ms = kQueueDelayMs;
     if (each.verdict == Verdict::done) check_.acknowledging({actor.group(), each.message.value()});
     each.append_to(list);
+    its.settling.push_back(each);
   }
-  // As a member does after a take without an answer.
-  const bool retires = !finishing_ && prng_.chance(1, 8);
-  if (retires) actor.its.held.clear();
-  actor.send(
-      kv::Settle{{actor.keys().prefix, retires ? "" : list}, retires ? actor.its.lease : kNoLease});
+  actor.send(kv::Settle{{prefix, list}});
 }
 
 // --- answers ------------------------------------------------------------------------------------
@@ -155,7 +173,7 @@ bool Queue::answered(const Answered& answered, World& world) {
   actor->request = {};
   actor->busy_until = {};
   actor->waits_at = kNobody;
-  check_.follow(world.history().model());
+  check_.follow(world.history());
   const auto* const result = std::get_if<kv::CommandResult>(&answered.reply.what);
   if (result == nullptr) {
     actor->its.has_turn = !std::get<kv::ChangePage>(answered.reply.what).changes.empty();
@@ -184,20 +202,29 @@ void Queue::take(Actor& actor, const kv::Command& command, const kv::CommandResu
     its.joined = kv::EditTopic::Edited::of(value).time;
   } else if (command.as<kv::GrantLease>() != nullptr) {
     its.lease = kv::decode_lease_ids(value).at(0);
-  } else if (command.as<kv::Take>() != nullptr) {
-    const auto taken = kv::Take::Taken::of(value);
-    its.has_turn = taken.has_more;
-    for (const auto& message : taken.messages) {
-      check_.delivered({actor.group(), message.number.value()}, message.value);
-      its.held.push_back({.message = message.number, .token = result.revision, .lease = its.lease});
-      its.joined = ClusterTime(0);
-    }
+  } else if (command.as<kv::Take>() != nullptr || command.as<kv::TakeKeys>() != nullptr) {
+    hold(actor, result);
   } else {
     // The messages of a batch share a lease, so they are lost together.
     const bool were_held = value.empty();
-    for (const kv::Settlement& each : std::exchange(its.held, {})) {
+    for (const kv::Settlement& each : std::exchange(its.settling, {})) {
       if (were_held && each.verdict == kv::Settlement::Verdict::done)
         check_.acknowledged({actor.group(), each.message.value()});
+    }
+  }
+}
+
+// These members have no use for the bytes. SafetyCheck compares those that a reply has.
+void Queue::hold(Actor& actor, const kv::CommandResult& result) {
+  Actor::Memory& its = actor.its;
+  const kv::Take::Taken taken = TopicCommands(actor.version).taken(result);
+  its.has_turn = taken.has_more;
+  for (const kv::Take::Given& given : taken.given) {
+    for (Revision number = given.numbers.first; number <= given.numbers.last;
+         number = number.next()) {
+      check_.handed_out({actor.group(), number.value()});
+      its.held.push_back({.message = number, .token = result.revision, .lease = its.lease});
+      its.joined = ClusterTime(0);
     }
   }
 }

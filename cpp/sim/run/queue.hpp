@@ -1,5 +1,5 @@
 // A publisher and the members of two groups, with the commands for topics. Members fail, doze off
-// beyond their leases, and crash.
+// beyond their leases, and crash. All use the commands of the version that the cluster has.
 #pragma once
 
 #include <vector>
@@ -31,6 +31,7 @@ class Queue {
     SessionId session;
     Sequence sequence;
     std::string command;  // it is sent until it has a result
+    Version version;      // of the cluster, when it made that command
     RequestKey request;
     Instant busy_until;
 
@@ -39,7 +40,8 @@ class Queue {
       std::optional<ClusterTime> joined;
       LeaseId lease;
       bool has_turn = false;
-      std::vector<kv::Settlement> held;
+      std::vector<kv::Settlement> held;      // one for each message
+      std::vector<kv::Settlement> settling;  // those in its command
     } its;
 
     // While it waits for its turn, once the faults have ended.
@@ -59,6 +61,7 @@ class Queue {
   void plan_member(Actor& actor);
   void plan_settlement(Actor& actor);
   void take(Actor& actor, const kv::Command& command, const kv::CommandResult& result);
+  void hold(Actor& actor, const kv::CommandResult& result);
   void check_starvation(Actor& actor, const World& world);
 
   WorkProfile work_;

@@ -83,6 +83,8 @@ class Simulation {
   [[nodiscard]] const std::set<kv::CommandKind>& mirror_commands() const {
     return mirror_commands_;
   }
+  // Counts the messages that the successor of the cluster has got from a restore.
+  [[nodiscard]] std::uint64_t restored_messages() const { return restored_messages_; }
   // All faults so far, those of the script and random ones.
   [[nodiscard]] const std::vector<TimedFault>& faults() const { return done_; }
   // Whether any fault was more than a cluster can survive (RandomFaults::allows).
@@ -227,6 +229,7 @@ class Simulation {
   RequestKey lead_request_;
   std::optional<Error> lead_reply_;
   std::set<kv::CommandKind> mirror_commands_;
+  std::uint64_t restored_messages_ = 0;
   RunResult result_;
   std::function<void()> poll_;
   std::function<bool(const Answered&)> on_answer_;    // returns whether it has taken the answer

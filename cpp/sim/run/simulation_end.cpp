@@ -190,7 +190,7 @@ void Simulation::await_rest() {
   clients_stopped_ = true;
   wait_for("long after the clients have gone", kClientsSettle, [this](auto* why) {
     if (world_->checkpoints().replayed().open_checkpoint()) *why = "a checkpoint stays open";
-    if (!world_->history().model().leases().empty()) *why = "a lease has not ended";
+    if (world_->history().has_leases()) *why = "a lease has not ended";
     for (const NodeId node : world_->nodes()) {
       if (confirmed_[node] < world_->history().height()) {
         *why = "node " + name(node) + " does not confirm the newest block";

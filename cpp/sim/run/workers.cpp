@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "core/kv/topics/commands.hpp"
+#include "sim/run/topic_commands.hpp"
 
 namespace paxledger::sim {
 namespace {
@@ -29,7 +29,7 @@ void Workers::wake(World& world, bool finishing) {
   if (workers_.empty()) return;
   finishing_ = finishing;
   const bool has_messages = world.coordination().undelivered() > 0 && !lacks_room_;
-  if (!world.history().model().leases().empty()) unfinished_ = "a lease has not ended";
+  if (world.history().has_leases()) unfinished_ = "a lease has not ended";
   if (has_messages) unfinished_ = "a message was not delivered";
   for (Worker& worker : workers_) {
     if (world.now() <= worker.busy_until) continue;
@@ -50,11 +50,8 @@ void Workers::begin(Worker& worker) {
     case Role::holder:
       worker.recipe = std::make_unique<recipes::LockWaiter>("work/lock", "", worker.ttl_ms);
       return worker.jobs.push_back({Job::Kind::recipe, worker.recipe->begin()});
-    case Role::publisher: {
-      std::string list;
-      kv::Publication{group.topic.prefix, std::to_string(begun_)}.append_to(list);
-      return worker.jobs.push_back({Job::Kind::publish, list});
-    }
+    case Role::publisher:
+      return worker.jobs.push_back({Job::Kind::publish, std::to_string(begun_)});
     case Role::consumer: {
       const kv::ChangeQuery turn{kv::KeyRange::of_prefix(group.prefix),
                                  kv::PastPlace{Revision(1), {}}};
@@ -103,7 +100,7 @@ void Workers::send(Worker& worker, NodeId node, Duration timeout, World& world) 
     (void)world.poll(node, {.query = job.query, .is_turn = job.kind == turn}, wait, timeout);
     return;
   }
-  const std::string body = job.body;
+  std::string body = job.body;
   if (job.kind == recipe && kv::only_reads(kv::Transaction{body})) {
     (void)world.view(node, {SharedBytes(body)}, timeout);
     return;
@@ -111,17 +108,21 @@ void Workers::send(Worker& worker, NodeId node, Duration timeout, World& world) 
   if (job.sequence == Sequence(0)) {
     job.sequence = worker.sequence = worker.sequence.next();
     job.sent = world.now();
+    job.version = world.history().version();
   }
   const std::string lease = kv::encode_lease_ids({&worker.lease, 1});
   const std::string group = group_of_workers().prefix;
+  const TopicCommands form(job.version);
+  if (job.kind == publish) body = form.encode({{kJobsList, job.body}});
   kv::Command command{kv::Transaction{body}, worker.session, job.sequence,
                       Sequence(job.sequence.value() - 1)};
   if (job.kind == grant) command.operation = kv::GrantLease(worker.ttl_ms);
   if (job.kind == renew) command.operation = kv::RenewLeases(lease);
   if (job.kind == revoke) command.operation = kv::RevokeLease(worker.lease);
-  if (job.kind == publish) command.operation = kv::Publish{body, 0};
+  if (job.kind == publish) command.operation = form.publish(body);
   if (job.kind == join) command.operation = kv::EditTopic{{group, body}};
-  if (job.kind == Job::Kind::fetch) command.operation = kv::Take{{group, body}};
+  if (job.kind == Job::Kind::fetch) command.operation = form.take(group, body);
+  if (job.kind == acknowledge) command.operation = kv::Append{body};
   (void)world.propose(node, command, timeout);
 }
 
@@ -165,7 +166,7 @@ void Workers::take(Worker& worker, const Job& job, const kv::CommandResult& resu
     if (worker.role == Role::lessee) return use(worker, world);
     worker.jobs.push_back({Job::Kind::fetch, kv::Take::Request{.lease = worker.lease}.encode()});
   } else if (job.kind == Job::Kind::fetch) {
-    take_message(worker, result, world);
+    take_message(worker, job, result, world);
   } else if (job.kind == renew && result.value.empty()) {
     confirm(worker, job, world);
   } else if (job.kind == renew && prng_.chance(1, 2)) {
@@ -189,14 +190,33 @@ void Workers::take_move(Worker& worker, const Job& job, const kv::CommandResult&
   use(worker, world);
 }
 
-void Workers::take_message(Worker& worker, const kv::CommandResult& result, const World& world) {
-  const auto taken = kv::Take::Taken::of(result.value.view());
-  if (taken.messages.empty()) return worker.jobs.push_back({Job::Kind::revoke});
-  const kv::GroupKeys group = group_of_workers();
-  const Revision number = taken.messages.front().number;
-  worker.claim = {kv::with_number(group.held_prefix(), number), result.revision, worker.lease,
-                  kv::with_number(group.open_prefix(), number), number};
+void Workers::take_message(Worker& worker, const Job& job, const kv::CommandResult& result,
+                           const World& world) {
+  const kv::Take::Taken taken = TopicCommands(job.version).taken(result);
+  if (taken.given.empty()) return worker.jobs.push_back({Job::Kind::revoke});
+  worker.message = {.message = taken.given.front().numbers.first,
+                    .token = result.revision,
+                    .lease = worker.lease};
   use(worker, world);
+}
+
+// The transaction also records that the message is done. In the form with keys, it acknowledges the
+// message by deleting its keys.
+Workers::Job Workers::acknowledgement(const kv::Settlement& message, Version version) {
+  const kv::GroupKeys group = group_of_workers();
+  kv::TransactionWriter writer;
+  writer.then({kv::Step::Kind::put, {kv::with_number(kDonePrefix, message.message)}, "done"});
+  if (version >= kv::kRunsVersion) {
+    kv::AppendWriter append;
+    append.acknowledge(group.prefix, message);
+    return {Job::Kind::acknowledge, append.encode(writer.encode())};
+  }
+  const recipes::Claim claim{kv::with_number(group.held_prefix(), message.message), message.token,
+                             message.lease};
+  writer.when(claim.guard());
+  for (const std::string& key : {claim.key, kv::with_number(group.open_prefix(), message.message)})
+    writer.then({kv::Step::Kind::remove, {key}});
+  return {Job::Kind::write, writer.encode()};
 }
 
 void Workers::use(Worker& worker, const World& world) {
@@ -216,12 +236,8 @@ void Workers::use(Worker& worker, const World& world) {
               .when(claim.guard())
               .then({kv::Step::Kind::put, {kGuardedKey}, std::to_string(claim.token.value())}));
   }
-  if (worker.role == Role::consumer && !fails) {
-    kv::TransactionWriter writer;
-    recipes::add_acknowledgement(writer, worker.claim);
-    return write(writer.then(
-        {kv::Step::Kind::put, {kv::with_number(kDonePrefix, worker.claim.message)}, "done"}));
-  }
+  if (worker.role == Role::consumer && !fails)
+    return worker.jobs.push_back(acknowledgement(worker.message, world.history().version()));
   if (prng_.chance(fails ? 1 : 3, 4)) worker.jobs.push_back({Job::Kind::revoke});
 }
 

@@ -39,12 +39,14 @@ class Workers {
       join,
       turn,
       fetch,
+      acknowledge,
     };
     Kind kind;
     std::string body;  // of its transaction, or of its command for the topic
     kv::ChangeQuery query;
     Sequence sequence;  // from its first attempt on
     Instant sent;
+    Version version;  // of the cluster at that attempt
   };
 
   struct Worker {
@@ -53,7 +55,8 @@ class Workers {
     Sequence sequence;
     std::deque<Job> jobs;
     std::unique_ptr<recipes::Recipe> recipe;
-    recipes::Claim claim;  // of the lock or the message
+    recipes::Claim claim;  // of the lock
+    kv::Settlement message;
     std::uint64_t ttl_ms = 0;
     LeaseId lease;
     Instant renewed;
@@ -66,7 +69,9 @@ class Workers {
   static void send(Worker& worker, NodeId node, Duration timeout, World& world);
   void take(Worker& worker, const Job& job, const kv::CommandResult& result, World& world);
   void take_move(Worker& worker, const Job& job, const kv::CommandResult& result, World& world);
-  void take_message(Worker& worker, const kv::CommandResult& result, const World& world);
+  void take_message(Worker& worker, const Job& job, const kv::CommandResult& result,
+                    const World& world);
+  [[nodiscard]] static Job acknowledgement(const kv::Settlement& message, Version version);
   // What it does with what it has got.
   void use(Worker& worker, const World& world);
   [[nodiscard]] std::string write_with_lease(LeaseId lease);

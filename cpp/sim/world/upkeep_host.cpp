@@ -90,6 +90,8 @@ void World::UpkeepHost::check() {
   if (world_.accusations_allowed_) return;
 
   if (std::exchange(pruned_, status_.pruned) < status_.pruned) world_.check_erasure(node_.id);
+  const bool is_ready = status_.messages.state == upkeep::KeptMessages::State::complete;
+  if (!std::exchange(was_ready_, is_ready) && is_ready) world_.check_readiness(node_);
   if (!status_.wrong_peers.empty()) {
     world_.safety_.violated("accusation", node_.id,
                             "does not believe node " + name(status_.wrong_peers.front()));
@@ -104,6 +106,7 @@ void World::UpkeepHost::check_pruning(Height first) {
   if (!world_.options_.disk.prunes() && first > marked_) {
     world_.safety_.violated("pruning", node_.id, "gives up blocks although it is to keep them");
   }
+  world_.check_pin(node_, first);
   std::string complaint;
   for (const paxos::Membership& voters : voters_) {
     complaint = world_.checkpoints_.prunes(first, node_.disk.trusted_snapshots(), voters);

@@ -61,6 +61,7 @@ class World::UpkeepHost final : public upkeep::Host {
   Height first_block_;
   Height snapshot_;
   Height pruned_;
+  bool was_ready_ = false;                 // with all kept messages
   Height marked_;                          // the first block to keep, as the upkeep was told
   std::vector<paxos::Membership> voters_;  // at all ticks; a pruning may have begun under any
 };

@@ -343,7 +343,7 @@ void World::handle(Node& n, engine::Output out) {
     if (!n.forged) safety_.block_decided(n.id, block);
     report_violation(n, checkpoints_.follow(history()));
     report_violation(n, versions_.follow(history()));
-    coordination_.follow(history().model(), now_);
+    coordination_.follow(history(), now_);
     report_violation(n, coordination_.violation());
     if (!n.forged) report_violation(n, versions_.stores(height, n.disk.wanted_version()));
     if (height.value() == n.disk.block_count() + 1) {

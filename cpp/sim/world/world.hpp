@@ -70,6 +70,7 @@ struct Request {
   // A command:
   std::optional<SessionId> session;
   Sequence sequence;
+  bool is_take = false;  // The node adds the bytes of messages to its result.
   // A read:
   std::string read_key;  // or the prefix of a scan
   bool scan = false;
@@ -224,13 +225,20 @@ class World {
   // Every node can read the state at this revision and all later changes, or says `repairing`.
   [[nodiscard]] Revision first_promised_revision() const;
   [[nodiscard]] std::vector<Inventory> inventories() const;
-  // Some disk must have each part of the history from first_kept() on, unless it is excused.
+  // Some disk must have each part of the history from first_kept() on, and each block with a kept
+  // message, unless it is excused.
   void check_copies(const std::vector<Inventory>& disks);
   // No file may have a value that the node claims to have pruned. Precondition: it runs.
   void check_erasure(NodeId node);
   // Reads blocks, outcomes and changes from block `first` on, and compares them with the model.
   // Errors: the node's refusal.
   Result<void> read_history(NodeId node, Height first, bool with_previous);
+
+  // --- the blocks of kept messages (world_messages.cpp)
+  // Tells whether some kept message is in the files of no other node.
+  [[nodiscard]] bool has_last_copy_of_message(NodeId node) const;
+  // Reads those blocks, and compares them. Precondition: the node runs. Errors: its refusal.
+  Result<void> read_kept_messages(NodeId node);
 
   // --- clients
   // The key of the next request. Its answer may come before the call that makes it returns.
@@ -322,6 +330,7 @@ class World {
   void leave(Node& node, paxos::Envelope envelope);
   void answer(Node& node, engine::Reply reply);
   void check_reply(const Answered& answered);
+  void check_result(const Request& request, kv::CommandResult result);
   void check_change_is_safe(NodeId answered);
   void check_forged_reply(const Node& node, const Answered& answered);
   Request& open_request(Node& node);
@@ -375,6 +384,12 @@ class World {
   void note_loss(Excuse excuse, const std::string& why);
   Result<void> compare_blocks(Node& node, Height first);
   Result<void> compare_changes(Node& node, Height first, bool with_previous);
+
+  // --- world_messages.cpp
+  // The node has pruned the blocks below `first`.
+  void check_pin(const Node& node, Height first);
+  // The node says that it has all kept messages.
+  void check_readiness(const Node& node);
 
   Options options_;
   Listeners listeners_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "sim/checks/message_pages.hpp"
 #include "sim/world/describe.hpp"
 #include "sim/world/world_node.hpp"
 
@@ -61,6 +62,7 @@ std::vector<RequestKey> World::propose(NodeId id, const std::vector<kv::Command>
     Request& request = open_request(n);
     request.session = command.session;
     request.sequence = command.sequence;
+    request.is_take = command.as<kv::Take>() != nullptr;
     encoded.emplace_back(kv::encode_command(command));
     keys.push_back(request.key);
   }
@@ -234,7 +236,7 @@ void World::check_reply(const Answered& answered) {
     if (result == nullptr) {
       safety_.violated("reply", request.node, "answers a command with a page");
     } else {
-      safety_.result_given(request.node, *request.session, request.sequence, *result);
+      check_result(request, *result);
     }
     return;
   }
@@ -253,6 +255,17 @@ void World::check_reply(const Answered& answered) {
   } else if (result == nullptr || result->code == ErrorCode::ok) {
     safety_.violated("reply", request.node, "answers a scan without a page, or a lookup with one");
   }
+}
+
+void World::check_result(const Request& request, kv::CommandResult result) {
+  if (request.is_take && result.code == ErrorCode::ok) {
+    const std::string_view value = result.value.view();
+    const auto taken = kv::Take::Taken::of(value);
+    const std::string wrong = compare_taken(history().messages(), taken);
+    if (!wrong.empty()) safety_.violated("delivery", request.node, wrong);
+    result.value = SharedBytes::copy_of(value.substr(0, value.size() - taken.page.size()));
+  }
+  safety_.result_given(request.node, *request.session, request.sequence, result);
 }
 
 // The operator may now destroy the nodes that vote no more.

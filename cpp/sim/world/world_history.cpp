@@ -74,6 +74,12 @@ std::vector<HistoryPart> World::lost_parts(const std::vector<Inventory>& disks,
     if (old.value && !kv::is_system_key(key)) values.push_back({{key, old.revision}, old.height});
   }
   std::vector<HistoryPart> lost = find_lost_parts(disks, first, values);
+  for (const Height height : history().messages().blocks()) {
+    const auto has_it = [height](const Inventory& disk) { return disk.blocks.contains(height); };
+    const auto covers = [height](const Inventory& disk) { return disk.snapshot >= height; };
+    if (height < first && std::ranges::any_of(disks, covers) && std::ranges::none_of(disks, has_it))
+      lost.push_back({height, HistoryPart::Kind::block});
+  }
   std::erase_if(lost, [this](const HistoryPart& part) { return excuses_.covers(part); });
   return lost;
 }

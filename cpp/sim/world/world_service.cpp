@@ -18,6 +18,7 @@ void note_question(Request& request, const engine::ClientRead& read) {
   } else if (const auto* const poll = std::get_if<engine::Poll>(&read.what)) {
     request.poll = poll->query;
     request.is_turn = poll->is_turn;
+    request.is_modelled = !poll->messages;  // NodeServer checks the page that the client gets.
   } else {
     request.is_modelled = false;
   }
@@ -40,6 +41,7 @@ void World::submit(NodeId id, std::vector<engine::ClientCommand> commands) {
     Request& request = open_request(n);
     request.session = layout.session;
     request.sequence = layout.sequence;
+    request.is_take = layout.kind == kv::CommandKind::take;
     command.request = request.key;
     begin_wait(n, request.key, command.deadline - local_now(n));
   }

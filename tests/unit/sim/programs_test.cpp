@@ -18,10 +18,11 @@ Plan plan_with_programs(std::uint64_t seed) {
 // A run in which every call failed would pass most rules.
 TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
   std::set<kv::CommandKind> commands;
-  std::set<std::string> missing{
-      "write",         "get",     "transaction", "watched change", "lease",      "lock",
-      "guarded write", "publish", "acknowledge", "fail a job",     "keep a job", "inbox",
-      "old scan",      "old get", "history",     "undo",           "quiet watch"};
+  std::set<std::string> missing{"write",       "get",        "transaction",   "watched change",
+                                "lease",       "lock",       "guarded write", "publish",
+                                "acknowledge", "fail a job", "keep a job",    "inbox",
+                                "old scan",    "old get",    "history",       "undo",
+                                "quiet watch", "stream",     "large message"};
   std::uint64_t disk_reads = 0;
   std::uint64_t moves = 0;
   std::uint64_t pulses = 0;
@@ -45,7 +46,10 @@ TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
   using enum kv::CommandKind;
   // Only leaders propose these.
   commands.insert({change_members, begin_checkpoint, checkpoint, raise_version, expire_leases,
-                   raise_ids, limit_results, tend_topic});
+                   raise_ids, limit_results, tend_topic, carry, drop_finished, convert_topic,
+                   limit_failures});
+  // Only programs of 0.6.0 and a restore send these. messages_test.cpp shows that runs have them.
+  commands.insert({publish, take_keys, restore_messages});
   // kv::Put has two kinds.
   EXPECT_EQ(commands.size(), std::variant_size_v<kv::Operation> + 1);
   EXPECT_EQ(missing, std::set<std::string>());
