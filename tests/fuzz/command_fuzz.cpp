@@ -66,13 +66,13 @@ void check_as_topic_command(std::string_view bytes) {
   for (const kv::Operation& operation : std::initializer_list<kv::Operation>{
            kv::AdoptKeys{Revision(2), bytes}, kv::AdoptLeases{bytes},
            kv::MirrorRevision{Revision(2), bytes}, kv::FollowEtcd{bytes},
-           kv::ReportProgress{1, bytes}, kv::Publish{list, 0}, kv::Take{{kGroup, bytes}},
-           kv::Settle{{kGroup, bytes}}, kv::EditTopic{{kGroup, bytes}},
+           kv::ReportProgress{1, bytes}, kv::Publish{list, 0}, kv::Append{bytes},
+           kv::Take{{kGroup, bytes}}, kv::Settle{{kGroup, bytes}}, kv::EditTopic{{kGroup, bytes}},
            kv::EditTopic{{"t#topic/", bytes}}}) {
     check_command(kv::encode_command({operation, SessionId(1), Sequence(1)}));
   }
   kv::visit_puts(bytes, [](const kv::KeyAccess&) {});
-  (void)kv::decode_topic_page(bytes);
+  (void)kv::decode_topic_page(bytes, true);
 }
 
 bool fuzz_command(std::string_view input) {

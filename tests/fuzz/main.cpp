@@ -22,8 +22,8 @@ Target chosen_target;
 Targets all_targets() {
   Targets all;
   for (const Targets& group :
-       {backup_targets(), command_targets(), configuration_targets(), control_targets(),
-        etcd_answer_targets(), etcd_codec_targets(), etcd_connection_targets(),
+       {backup_targets(), command_targets(), topic_targets(), configuration_targets(),
+        control_targets(), etcd_answer_targets(), etcd_codec_targets(), etcd_connection_targets(),
         etcd_snapshot_targets(), history_targets(), import_targets(), json_targets(),
         kube_targets(), ledger_targets(), proof_targets(), readable_targets(), storage_targets(),
         wire_targets(), zmtp_targets()}) {

@@ -26,6 +26,7 @@ using Targets = std::vector<Target>;
 // Each of these is defined in the file NAME_fuzz.cpp.
 Targets backup_targets();
 Targets command_targets();
+Targets topic_targets();
 Targets configuration_targets();
 Targets control_targets();
 Targets etcd_answer_targets();

@@ -101,7 +101,7 @@ bool fuzz_reply_values(std::string_view input) {
   const bool is_diff = diff && kv::decode_rows(diff->body).ok();
   const bool is_watch = kv::decode_changes(input).ok();
   const bool is_leases = kv::decode_lease_page(input).ok();
-  const bool is_topics = kv::decode_topic_page(input).ok();
+  const bool is_topics = kv::decode_topic_page(input, true).ok();
   (void)kv::Refusal::parse(input);
   return is_diff || is_watch || is_leases || is_topics;
 }
@@ -117,7 +117,7 @@ Seeds reply_value_seeds() {
   return {
       changes, kv::encode_diff_page({Revision(1), Revision(2), kv::PastPlace(), SharedBytes(rows)}),
       kv::encode_lease_page({{{.id = LeaseId(1), .owner = "u", .key_count = 1, .keys = {"k"}}}}),
-      kv::encode_topic_page({.topics = {{.name = "t", .groups = {{.name = "g"}}}}})};
+      kv::encode_topic_page({.topics = {{.name = "t", .groups = {{.name = "g"}}}}}, true)};
 }
 
 bool fuzz_peer_packet(std::string_view input) {
