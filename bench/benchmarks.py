@@ -270,12 +270,13 @@ COORDINATION_LOADS = (
 )
 COORDINATION = Benchmark(
     "coordination",
-    "watches, leases and locks",
+    "watches, leases and locks, and lone calls",
     (
         Part("etcd", "coordination.against_etcd", "events, locks, renewals", "etcd coordination"),
         Part("idle", "coordination.beside_watchers", "puts beside idle watchers"),
         Part("expiry", "coordination.mass_expiry", "100,000 leases that expire at once"),
         Part("memory", "coordination.memory", "the memory of a watch and of a lease"),
+        Part("lone", "lone_calls.lone", "one put, publish or job after the other"),
     ),
     (*COMMON, Option("--load", COORDINATION_LOADS, None, "a load of `etcd`; can be repeated")),
     needs="python",
@@ -365,16 +366,24 @@ BUS = Benchmark(
     "bus",
     "topics, from C++ and from Python",
     (
-        Part("native", "bus_native.against_nats", "C++ against JetStream with Go", "nats library"),
+        Part(
+            "native", "bus_native.against_peers", "C++ against Kafka and NATS", "kafka nats library"
+        ),
+        Part("large", "bus_native.large", "messages of 1 MB and of 16 MB", "kafka library"),
+        Part("long", "bus_native.long_backlog", "memory and start with many jobs", "library"),
         Part("nats", "bus.against_nats", "Python against JetStream with Python", "nats"),
         Part("idle", "bus.idle", "jobs beside idle workers"),
         Part("backlog", "bus.backlog", "deliveries with a long backlog"),
         Part("memory", "bus.memory", "memory after many jobs"),
     ),
-    (*COMMON, Option("--messages", positive, 1_000_000, "messages of `native`", tiny=2000)),
+    (
+        *COMMON,
+        Option("--messages", positive, 5_000_000, "messages of `native`", tiny=2000),
+        Option("--contents", ("random bytes", "JSON"), None, "what they contain; can be repeated"),
+        Option("--peers", names, "Kafka,NATS", "the systems beside Paxledger, or `none`"),
+        Option("--backlog", positive, 100_000_000, "jobs of `long`", tiny=20_000),
+    ),
     needs="python",
-    takes_against=True,
-    compared_part="native",
 )
 
 ZEROMQ = Benchmark(

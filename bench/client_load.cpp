@@ -3,7 +3,8 @@
 //   paxledger_client_load put     --file=F --key=K   --messages=N --warm-up=N
 //   paxledger_client_load publish --file=F --topic=T --messages=N --warm-up=N
 //   paxledger_client_load replay  --file=F --topic=T --messages=N
-//   paxledger_client_load bus     --file=F --topic=T --messages=N
+//   paxledger_client_load bus     --file=F --topic=T --messages=N --bytes=N --contents=FILE
+//   --steps=N
 //
 // F is the cluster.yaml.
 #include <algorithm>
@@ -16,7 +17,7 @@ namespace {
 
 constexpr std::size_t kMessagesPerFetch = 1000;
 // publish_many() needs all its messages in memory.
-constexpr std::uint64_t kMessagesPerCall = 20'000;
+constexpr std::uint64_t kBytesPerCall = 32'000'000;
 
 Client connected(const Options& options) {
   return Client(options.text("file"), {.timeout = kPatience});
@@ -35,14 +36,14 @@ void put(const Options& options) {
 void publish(const Options& options) {
   Client db = connected(options);
   const Topic topic = db.topic(options.text("topic"));
-  topic.retain({.count = 1000});  // The front gives a new topic the same retention.
   one_by_one(options, [&](const std::string& message) { topic.publish(message); });
 }
 
 // Reads and acknowledges the messages 1 to `count`, a batch at a time.
-void read(const Topic& topic, const SubscribeOptions& how, std::uint64_t count) {
+void read(const Topic& topic, const SubscribeOptions& how, std::uint64_t count,
+          std::size_t size = kMessageBytes) {
   Subscription subscription = topic.subscribe(how);
-  for (Sequence arrived; arrived.last() < count;) {
+  for (Sequence arrived(size); arrived.last() < count;) {
     const std::vector<Message> messages = subscription.fetch(kMessagesPerFetch, kPatience);
     if (messages.empty()) fail("no message came after " + std::to_string(arrived.last()));
     for (const Message& message : messages) arrived.add(message.value);
@@ -59,25 +60,31 @@ void replay(const Options& options) {
   step([&] { read(topic, {.since = Moment(0)}, count); });
 }
 
-void publish_stream(const Topic& topic, std::uint64_t count) {
+void publish_stream(const Topic& topic, const Contents& contents, std::uint64_t count,
+                    std::uint64_t per_call) {
   for (std::uint64_t number = 0; number < count;) {
-    std::vector<std::string> values(std::min(kMessagesPerCall, count - number));
-    for (std::string& value : values) value = numbered(++number);
+    std::vector<std::string> values(std::min(per_call, count - number));
+    for (std::string& value : values) value = contents.message(++number);
     topic.publish_many(values);
   }
 }
 
-// The four steps of bench/bus_native.py, on a topic that keeps all messages.
+// The first steps of bench/bus_native.py. The messages are not finished until the last one.
 void bus(const Options& options) {
   Client db = connected(options);
   const Topic topic = db.topic(options.text("topic"));
   const std::uint64_t count = options.number("messages");
-  step([&] { publish_stream(topic, count); });
-  step([&] { read(topic, {}, count); });
-  step([&] { read(topic, {.subscriber = "reader"}, count); });
-  step([&] { read(topic, {.group = "workers"}, count); });
+  const std::uint64_t size = options.number("bytes");
+  const std::uint64_t steps = options.number("steps");
+  const Contents contents(options);
+  topic.add_group("workers");
+  step([&] { publish_stream(topic, contents, count, kBytesPerCall / size); });
+  if (steps > 1) step([&] { read(topic, {}, count, size); });
+  if (steps > 2) step([&] { read(topic, {.subscriber = "reader"}, count, size); });
+  if (steps > 3) step([&] { read(topic, {.group = "workers"}, count, size); });
   const GroupStatus left = topic.groups().at("workers");
-  if (left.waiting + left.held != 0) fail("the group has messages left");
+  if (left.waiting + left.held != (steps > 3 ? 0 : count))
+    fail("the group has other messages left");
 }
 
 }  // namespace

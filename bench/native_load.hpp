@@ -6,8 +6,10 @@
 #include <cstdint>
 #include <cstdlib>
 #include <exception>
+#include <fstream>
 #include <functional>
 #include <iostream>
+#include <iterator>
 #include <map>
 #include <string>
 #include <string_view>
@@ -50,16 +52,34 @@ class Options {
   std::vector<std::string> words_;
 };
 
-// A message that begins with its number, most significant byte first.
-inline std::string numbered(std::uint64_t number) {
-  std::string message(kMessageBytes, 'v');
+// Overwrites the start of a message with its number, most significant byte first.
+inline std::string numbered(std::uint64_t number,
+                            std::string message = std::string(kMessageBytes, 'v')) {
   for (std::size_t i = kNumberBytes; i > 0; --i, number >>= 8U)
     message[i - 1] = static_cast<char>(number & 0xFFU);
   return message;
 }
 
-inline std::uint64_t number_of(std::string_view message) {
-  if (message.size() != kMessageBytes) fail("an unknown message: " + std::string(message));
+// Cuts messages of --bytes from the file --contents, one after the other.
+class Contents {
+ public:
+  explicit Contents(const Options& options) : size_(options.number("bytes")) {
+    std::ifstream file(options.text("contents"), std::ios::binary);
+    bytes_.assign(std::istreambuf_iterator<char>(file), {});
+    if (bytes_.size() <= size_) fail("the contents are shorter than a message");
+  }
+
+  [[nodiscard]] std::string message(std::uint64_t number) const {
+    return numbered(number, bytes_.substr(number * size_ % (bytes_.size() - size_), size_));
+  }
+
+ private:
+  std::size_t size_;
+  std::string bytes_;
+};
+
+inline std::uint64_t number_of(std::string_view message, std::size_t size = kMessageBytes) {
+  if (message.size() != size) fail("a message has " + std::to_string(message.size()) + " bytes");
   std::uint64_t number = 0;
   for (const char byte : message.substr(0, kNumberBytes))
     number = (number << 8U) | static_cast<unsigned char>(byte);
@@ -69,8 +89,11 @@ inline std::uint64_t number_of(std::string_view message) {
 // Checks that the messages 1, 2, 3, … arrive once each, and in their order.
 class Sequence {
  public:
+  Sequence() = default;
+  explicit Sequence(std::size_t size) : size_(size) {}
+
   void add(std::string_view message) {
-    const std::uint64_t number = number_of(message);
+    const std::uint64_t number = number_of(message, size_);
     if (number != last_ + 1)
       fail("message " + std::to_string(number) + " came after " + std::to_string(last_));
     last_ = number;
@@ -79,6 +102,7 @@ class Sequence {
   [[nodiscard]] std::uint64_t last() const { return last_; }
 
  private:
+  std::size_t size_ = kMessageBytes;
   std::uint64_t last_ = 0;
 };
 

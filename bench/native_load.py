@@ -1,4 +1,4 @@
-"""Run a load that is a program in C++ or Go, one step at a time.
+"""Run a load that is a program in C++, Java or Go, one step at a time.
 
 The program connects and warms up. Before each step it prints `ready`, and waits for a line. After
 the step it prints the seconds that it took. Between the steps, the benchmark can therefore read the
@@ -16,6 +16,7 @@ from results import ROOT
 
 ZEROMQ_LOAD = ROOT / "build/release/bench/paxledger_zeromq_load"
 CLIENT_LOAD = ROOT / "build/release/bench/paxledger_client_load"
+KAFKA_PRODUCER = ROOT / "build/bench/kafka/producer"
 NATS_LOAD = ROOT / "build/bench/nats_load"
 
 

@@ -33,6 +33,12 @@ COMMANDS = {
         "go install github.com/nats-io/nats-server/v2@v2.15.3",
         "go build -C bench/jetstream -buildvcs=false -o ../../build/bench/ ./...",
     ],
+    "kafka": [
+        "scripts/internal/step 'Install packages' scripts/install-deps kafka",
+        "mvn --quiet --batch-mode --file bench/kafka/pom.xml dependency:copy-dependencies",
+        "javac -cp build/bench/kafka/dependency/* -d build/bench/kafka bench/kafka/Readers.java",
+        "c++ -std=c++20 -O2 -o build/bench/kafka/producer bench/kafka/producer.cpp -lrdkafka",
+    ],
     "redis": ["scripts/internal/step 'Install packages' scripts/install-deps celery"],
     "kubernetes": ["scripts/install-kubernetes"],
     "a7a69db": ["scripts/build-release a7a69db python"],
