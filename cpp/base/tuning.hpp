@@ -33,6 +33,7 @@ struct Limits {
   std::size_t checkpoint_bytes = std::size_t{32} << 20;    // of blocks between two checkpoints
   std::uint64_t data_bytes_max = 0;                        // memory of keys and values; 0: no limit
   std::size_t recent_bytes_max = std::size_t{32} << 20;    // core/kv/changes/recent_changes.hpp
+  std::uint64_t message_bytes_max = 0;  // disk space of the kept messages; 0: no limit
 
   // With more bytes than this waiting for the log, the replica accepts and proposes nothing.
   [[nodiscard]] std::size_t undurable_bytes_max() const { return 4 * window_bytes; }

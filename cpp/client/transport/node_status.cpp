@@ -237,7 +237,9 @@ class StatusReader {
     field("data_bytes_max", out.data_bytes_max);
     field("data_limit_node", out.data_limit_node);
     field("data_full", out.data_full);
-    field("queue_reserve_bytes", out.queue_reserve_bytes);
+    field("message_bytes", out.message_bytes);
+    field("message_bytes_max", out.message_bytes_max);
+    field("message_limit_node", out.message_limit_node);
     field("checkpoint", out.checkpoint);
     field("mirror", out.mirror);
   }

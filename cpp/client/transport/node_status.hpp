@@ -193,7 +193,9 @@ struct NodeStatus : NodeBasics {
   std::uint64_t data_bytes_max = 0;
   std::optional<std::uint32_t> data_limit_node;
   bool data_full = false;
-  std::uint64_t queue_reserve_bytes = 0;
+  std::uint64_t message_bytes = 0;
+  std::uint64_t message_bytes_max = 0;
+  std::optional<std::uint32_t> message_limit_node;
   std::optional<Checkpoint> checkpoint;
   std::optional<Mirror> mirror;
 

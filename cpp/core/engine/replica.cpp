@@ -248,10 +248,6 @@ void Replica::Impl::on(TimerFired& input) {
     if (const auto urge = checkpoints_.urge(applied_)) send_to_voters(*urge);
     applied_.sweep_leases();
     data_limit_.report(voters_, this_step());
-    if (data_limit_.lowest(voters_).bytes != 0) {
-      admission_.count_queues(applied_.store(), applied_slot(),
-                              leader_ ? leader_->next_slot() : applied_slot().next());
-    }
     answers_.release_unused(this_step());
   }
   watch_election();

@@ -18,10 +18,10 @@ void hash_into(StateHasher& hasher, const Settings& settings) {
              batch_wait_max.count());
   const auto& [batch_bytes_max, batch_commands_max, window_slots, window_bytes, queue_commands_max,
                queue_bytes_max, pending_requests_max, pending_bytes_max, catch_up_bytes,
-               checkpoint_bytes, data_bytes_max, recent_bytes_max] = limits;
+               checkpoint_bytes, data_bytes_max, recent_bytes_max, message_bytes_max] = limits;
   hasher.add(batch_bytes_max, batch_commands_max, window_slots, window_bytes, queue_commands_max,
              queue_bytes_max, pending_requests_max, pending_bytes_max, catch_up_bytes,
-             checkpoint_bytes, data_bytes_max, recent_bytes_max);
+             checkpoint_bytes, data_bytes_max, recent_bytes_max, message_bytes_max);
 }
 
 }  // namespace
@@ -30,8 +30,9 @@ void Replica::Impl::hash_into(StateHasher& hasher) const {
   const auto& [first, settings, voters, links, health, acceptor, log, election, candidate, leader,
                change, succession, runs_next, postponed_prepare, applied, blocks, learner, roots,
                catch_up, snapshot_catch_up, history_votes, diverged, checkpoints, snapshots,
-               transfer, gate, id_base, sightings, requests, admission, data_limit, reads, answers,
-               told_applied, heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
+               transfer, gate, id_base, sightings, requests, admission, data_limit, message_limit,
+               reads, answers, told_applied, heartbeat_at, retry_at, invalid_senders, wall, now,
+               out] = *this;
   // In an exploration, links are never busy, nothing is watched, and no version allows a
   // SnapshotCatchUp. Heartbeats tell nothing of health there, and nobody hands over. The roots are
   // only a cache.
@@ -39,7 +40,8 @@ void Replica::Impl::hash_into(StateHasher& hasher) const {
   hasher.add(first, acceptor, log, election, role(), change, runs_next, applied, blocks, learner,
              catch_up, history_votes, diverged, requests, reads, heartbeat_at, retry_at,
              invalid_senders, wall);
-  hasher.add(admission, data_limit, checkpoints, snapshots, transfer, gate, sightings, answers);
+  hasher.add(admission, data_limit, message_limit, checkpoints, snapshots, transfer, gate,
+             sightings, answers);
   hasher.add(postponed_prepare.has_value());
   if (postponed_prepare) hasher.add(postponed_prepare->ballot, postponed_prepare->first);
   if (candidate) candidate->hash_into(hasher, log);

@@ -225,6 +225,7 @@ class Replica::Impl {
   [[nodiscard]] std::vector<SharedBytes> cut_batch();
   // `at_reserve` is the node whose disk is the reason, or kNobody for the data limit.
   void refuse_growth(const Origin& origin, bool is_only_copy, NodeId at_reserve);
+  void refuse_messages(const Origin& origin, bool is_only_copy, std::string why);
   // Returns a voter whose disk is at its reserve, or kNobody.
   [[nodiscard]] NodeId voter_at_reserve() const;
   void refuse_late();
@@ -253,6 +254,13 @@ class Replica::Impl {
   void answer_watches();
   void answer_read(const ClientRead& read);
   void await_checkpoint(const ClientRead& read, Height needed);
+
+  // --- room for topics (replica_topic_room.cpp) ---
+  // Precondition of the first three: this node leads, and plans no change of the voters.
+  void propose_failure_limit();
+  void propose_drops();
+  void plan_next_drops();
+  [[nodiscard]] TopicRoom topic_room() const;
 
   // --- leases (replica_leases.cpp) ---
   void propose_for_leases();
@@ -364,6 +372,7 @@ class Replica::Impl {
   Requests requests_;
   Admission admission_;
   DataLimit data_limit_{settings_.self, settings_.limits.data_bytes_max};
+  LowestLimit message_limit_{settings_.self, settings_.limits.message_bytes_max};
   Reads reads_;
   Answers answers_{settings_.limits};
   Slot told_applied_;  // the followers have been sent that it is applied

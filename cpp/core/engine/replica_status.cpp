@@ -74,8 +74,11 @@ Status Replica::Impl::status(Instant now) const {
   status.data_bytes = applied_.store().memory_bytes();
   status.data_bytes_max = limit.bytes;
   status.data_limit_node = limit.node;
-  status.queue_reserve_bytes = admission_.queue_reserve();
   status.data_full = limit.is_reached_by(status.data_bytes);
+  const NodeLimit budget = message_limit_.lowest(voters_);
+  status.message_bytes = applied_.store().runs().totals().bytes;
+  status.message_bytes_max = budget.bytes;
+  status.message_limit_node = budget.node;
   status.queued_commands = requests_.queued();
   status.queued_bytes = requests_.queued_bytes();
   status.slots_in_flight = leader_ ? leader_->window().size() : 0;

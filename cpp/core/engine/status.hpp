@@ -61,13 +61,15 @@ struct Status {
   std::uint64_t keys = 0;
   std::uint64_t sessions = 0;
   std::uint64_t leases = 0;
-  std::uint64_t watches = 0;              // that wait at this node
-  std::uint64_t data_bytes = 0;           // memory of the keys and values
-  std::uint64_t data_bytes_max = 0;       // the lowest limit of this node and the voters; 0: none
-  NodeId data_limit_node;                 // the node with that limit
-  bool data_full = false;                 // writes that grow the data are refused, or soon will be
-  std::uint64_t queue_reserve_bytes = 0;  // publishes must leave this much of the limit free
-  std::uint64_t queued_commands = 0;      // waiting to be proposed
+  std::uint64_t watches = 0;            // that wait at this node
+  std::uint64_t data_bytes = 0;         // memory of the keys and values
+  std::uint64_t data_bytes_max = 0;     // the lowest limit of this node and the voters; 0: none
+  NodeId data_limit_node;               // the node with that limit
+  bool data_full = false;               // writes that grow the data are refused, or soon will be
+  std::uint64_t message_bytes = 0;      // disk space of the kept messages
+  std::uint64_t message_bytes_max = 0;  // the lowest budget of this node and the voters; 0: none
+  NodeId message_limit_node;            // the node with that budget
+  std::uint64_t queued_commands = 0;    // waiting to be proposed
   std::uint64_t queued_bytes = 0;
   std::uint64_t slots_in_flight = 0;
   std::uint64_t pending_requests = 0;  // of clients, local and forwarded

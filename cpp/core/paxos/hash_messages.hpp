@@ -24,9 +24,9 @@ inline void hash_into(StateHasher& hasher, const Health& health) {
 }
 inline void hash_into(StateHasher& hasher, const Heartbeat& heartbeat) {
   const auto& [promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
-               disputed, disk_full, snapshot, versions, data_bytes_max, seen, is_watched, health] =
-      heartbeat;
-  // The engine keeps the versions, the limit and the log position, and hashes them there.
+               disputed, disk_full, snapshot, versions, data_bytes_max, seen, is_watched, health,
+               message_bytes_max] = heartbeat;
+  // The engine keeps the versions, the limits and the log position, and hashes them there.
   hasher.add(promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
              disputed, disk_full, snapshot, is_watched, health);
 }

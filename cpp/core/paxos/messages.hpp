@@ -88,6 +88,8 @@ struct Heartbeat {
   bool is_watched = false;           // clients of the sender wait for changes
   // Programs before 0.6.0 send none. They get no ForwardCheck and no LinkProbe.
   std::optional<Health> health;
+  // The sender's budget for messages; 0: none, or not said. It travels only with `health`.
+  std::uint64_t message_bytes_max = 0;
 };
 
 // Asks whether the sender may run for leader, before it spends a ballot (Raft thesis §9.6). The

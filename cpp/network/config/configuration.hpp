@@ -30,8 +30,9 @@ struct ServiceSettings {
   std::size_t client_outstanding = 8192;  // unanswered requests of one connection
   std::size_t log_segment_bytes = std::size_t{16} << 20;
   std::size_t block_file_bytes = std::size_t{64} << 20;
-  std::size_t data_bytes = 0;  // 0: from the memory that the process may use
-  DiskReserve disk_reserve;    // A mirror has MirrorSettings::reserve instead.
+  std::size_t data_bytes = 0;     // 0: from the memory that the process may use
+  std::size_t message_bytes = 0;  // 0: from the space on the disk
+  DiskReserve disk_reserve;       // A mirror has MirrorSettings::reserve instead.
 };
 
 // Which blocks a node keeps: all, unless there is a limit.

@@ -203,11 +203,11 @@ void read_timing(YamlDocument& document, const YAML::Node& yaml, Configuration& 
 }
 
 void read_limits(YamlDocument& document, const YAML::Node& yaml, Configuration& configuration) {
-  const YamlSection section(
-      document, yaml, "limits",
-      {"batch_bytes", "batch_commands", "window_slots", "window_bytes", "queue_commands",
-       "queue_bytes", "pending_requests", "catch_up_bytes", "checkpoint_bytes",
-       "client_outstanding", "log_segment", "block_file", "data_bytes", "disk_reserve"});
+  const YamlSection section(document, yaml, "limits",
+                            {"batch_bytes", "batch_commands", "window_slots", "window_bytes",
+                             "queue_commands", "queue_bytes", "pending_requests", "catch_up_bytes",
+                             "checkpoint_bytes", "client_outstanding", "log_segment", "block_file",
+                             "data_bytes", "message_bytes", "disk_reserve"});
   Limits& limits = configuration.limits;
   section.read_size("batch_bytes", limits.batch_bytes_max, 4 * kKiB, 2 * kMiB);
   section.read_count("batch_commands", limits.batch_commands_max, 1, 4096);
@@ -223,6 +223,7 @@ void read_limits(YamlDocument& document, const YAML::Node& yaml, Configuration& 
   section.read_size("log_segment", service.log_segment_bytes, 4 * kMiB, kGiB);
   section.read_size("block_file", service.block_file_bytes, kMiB, 2 * kGiB);
   section.read_size("data_bytes", service.data_bytes, kMiB, 16'384 * kGiB);
+  section.read_size("message_bytes", service.message_bytes, kMiB, 1'048'576 * kGiB);
   if (!section.at("disk_reserve")) return;
   std::size_t reserve_bytes = 0;
   section.read_size("disk_reserve", reserve_bytes, 0, 1'048'576 * kGiB);

@@ -114,7 +114,8 @@ Settings tuning_settings(const Configuration& of) {
           {"limits.log_segment", format_size(of.service.log_segment_bytes)},
           {"limits.block_file", format_size(of.service.block_file_bytes)},
           {"limits.disk_reserve", disk_reserve ? format_size(*disk_reserve) : ""},
-          {"limits.data_bytes", format_size(of.service.data_bytes)}};
+          {"limits.data_bytes", format_size(of.service.data_bytes)},
+          {"limits.message_bytes", format_size(of.service.message_bytes)}};
 }
 
 Settings companion_settings(const Configuration& of) {

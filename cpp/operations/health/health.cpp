@@ -291,20 +291,20 @@ class Assessment {
   void check_data() {
     const NodeReport& answer = answer_of(witness_);
     health_.data_bytes_max = answer.data_bytes_max;
+    health_.message_bytes = answer.message_bytes;
+    health_.message_bytes_max = answer.message_bytes_max;
     const auto limit = static_cast<double>(answer.data_bytes_max);
-    const auto used = static_cast<double>(answer.data_bytes + answer.queue_reserve_bytes);
+    const auto used = static_cast<double>(answer.data_bytes);
     const std::uint32_t node = answer.data_limit_node.value_or(witness_);
     const std::string size = fmt::format("{:.0f} MiB", limit / (1 << 20));
     if (answer.data_full) {
       add("data_full", node,
           "data at the limit of " + size +
-              ", delete keys or add memory (`paxledger topic` shows messages and dead letters)");
+              ", delete keys or add memory (`paxledger topic` shows delayed messages and dead "
+              "letters)");
     } else if (limit > 0 && used > kDataNearLimit * limit) {
-      std::string text =
-          fmt::format("data at {:.0f} % of the limit of {}", 100 * used / limit, size);
-      if (answer.queue_reserve_bytes > 0)
-        text += " with the reserve of its topics, and publishes stop at 100 %";
-      add("data_near_limit", node, text);
+      add("data_near_limit", node,
+          fmt::format("data at {:.0f} % of the limit of {}", 100 * used / limit, size));
     }
   }
 

@@ -62,6 +62,8 @@ struct Health {
   std::string verdict;                // one sentence on writes and failures
   std::string advice;                 // one sentence on `attention`
   std::uint64_t data_bytes_max = 0;
+  std::uint64_t message_bytes = 0;      // that all topics keep
+  std::uint64_t message_bytes_max = 0;  // their budget; 0: none, or unknown
   Upkeep upkeep;
   Bus bus;
 

@@ -14,6 +14,7 @@
 #include "network/config/shared_settings.hpp"
 #include "servers/node/clock.hpp"
 #include "servers/node/exit_codes.hpp"
+#include "servers/node/storage/message_budget.hpp"
 #include "servers/node/storage/private_data.hpp"
 
 namespace paxledger::node {
@@ -59,12 +60,25 @@ void fit_into_memory(config::Configuration& configuration) {
   if (!configuration.is_incomplete()) return;
   // The old data may have been above the limit. A restore overwrites nothing, so it has the memory.
   const std::uint64_t by_default = config::fit_into(share.bytes, {}, 0).data_bytes_max;
-  // Failed jobs can take it beyond twice the limit (core/engine/writes/queue_room.cpp).
+  // Failed jobs can take it beyond twice the limit (core/engine/writes/draining.hpp).
   const std::uint64_t with_failures = std::min(2 * data_bytes + data_bytes / 2, 4 * by_default);
   configuration.limits.data_bytes_max =
       std::max({data_bytes + data_bytes / 4, 2 * by_default, with_failures});
   // Nor would snapshots shorten the next start: the blocks are no larger than the data.
   configuration.limits.checkpoint_bytes = configuration.limits.data_bytes_max;
+}
+
+// Precondition: the node's directory exists.
+void set_message_budget(config::Configuration& configuration, NodeId self) {
+  const SharedDisk disk = SharedDisk::measure(configuration, self);
+  const std::uint64_t budget = message_budget(configuration, disk);
+  configuration.limits.message_bytes_max = budget;
+  logging::info("may use {} MiB of its disk; the budget for messages is {} MiB",
+                (disk.usable_bytes / disk.nodes) >> 20, budget >> 20);
+  if (configuration.service.message_bytes > disk.usable_bytes / disk.nodes / 2) {
+    logging::warn(
+        "limits.message_bytes is more than half of its disk space: one topic may stop all writes");
+  }
 }
 
 std::unique_ptr<storage::Disk> archive_disk_for(const config::Configuration& configuration) {
@@ -164,6 +178,7 @@ void Node::start_replica(NodeStorage::Opened opened) {
   peers_->set_incarnation(identity.incarnation);
   const Resources resources = read_resources(configuration_.node_directory(self_));
   room_.reserve = ReserveWatch(configuration_, resources.disk_bytes);
+  if (replicas_started_ == 0) set_message_budget(configuration_, self_);
   engine::Settings settings{.self = self_,
                             .incarnation = identity.incarnation,
                             .cluster = configuration_.cluster_id,

@@ -59,11 +59,14 @@ Result<void> add_topics(client::Client& db, const std::string& prefix, Json& ans
                         {"held", group.held},
                         {"delayed", group.delayed},
                         {"dead", group.dead},
+                        {"blocked", group.is_blocked},
                         {"oldest_age_s", age ? Json(*age) : Json()}});
     }
     answer["topics"].push_back({{"name", to_hex(topic.name)},
                                 {"messages", topic.messages},
                                 {"delayed", topic.delayed},
+                                {"bytes", topic.bytes},
+                                {"lost", topic.lost},
                                 {"groups", groups}});
   }
   return {};

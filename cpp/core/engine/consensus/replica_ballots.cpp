@@ -26,6 +26,7 @@ paxos::Heartbeat Replica::Impl::own_heartbeat() const {
   heartbeat.disputed = is_disputed();
   heartbeat.versions = gate_.own(version());
   heartbeat.data_bytes_max = settings_.limits.data_bytes_max;
+  heartbeat.message_bytes_max = settings_.limits.message_bytes_max;
   heartbeat.is_watched = answers_.watches().is_watched(now_);
   return heartbeat;
 }

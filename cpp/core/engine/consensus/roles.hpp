@@ -12,6 +12,7 @@
 
 #include "core/engine/consensus/log_progress.hpp"
 #include "core/engine/writes/batch_wait.hpp"
+#include "core/engine/writes/finished_sweep.hpp"
 #include "core/paxos/candidate.hpp"
 #include "core/paxos/leader.hpp"
 
@@ -34,10 +35,13 @@ struct Leadership : paxos::Leader {
   Slot checkpoint_proposed;
   Slot version_proposed;
   Slot expiry_proposed;
+  Slot drops_proposed;
   Slot conversion_proposed;
   bool is_converted = false;  // No topic has the form with keys any more.
   Slot cleanup_proposed;
   std::optional<SharedBytes> cleanup;  // of CleanupWanted, until it is proposed
+  FinishedSweep finished_sweep;
+  std::optional<std::uint64_t> failure_limit;  // that the state has, or that was proposed last
 
   void count_own_votes(const LogProgress& log, const paxos::Membership& membership, Instant now) {
     while (!own_votes.empty() && log.is_durable(own_votes.front().first)) {

@@ -12,6 +12,7 @@ namespace paxledger::engine {
 
 void Replica::Impl::hear_standing(paxos::Member from, const paxos::Heartbeat& heartbeat) {
   data_limit_.hear(from.node, heartbeat.data_bytes_max);
+  message_limit_.hear(from.node, heartbeat.message_bytes_max);
   gate_.hear(from, heartbeat.versions);
   // V6. It could not follow this leader.
   const bool leads = heartbeat.leading && heartbeat.promised >= acceptor_.promised();

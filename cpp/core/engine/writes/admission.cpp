@@ -5,10 +5,8 @@
 #include <utility>
 
 #include "core/engine/writes/disk_reserve.hpp"
-#include "core/engine/writes/queue_room.hpp"
-#include "core/kv/state_keys.hpp"
-#include "core/kv/user.hpp"
-#include "core/recipes/recipe.hpp"
+#include "core/engine/writes/draining.hpp"
+#include "core/engine/writes/key_growth.hpp"
 
 namespace paxledger::engine {
 namespace {
@@ -16,56 +14,6 @@ namespace {
 // The path of a key has at most nine nodes per byte. Measuring that of a shorter key would cost
 // ordinary writes more than it could save.
 constexpr std::size_t kUnmeasuredKeyBytesMax = 48;
-
-// What a put adds to the memory of the data if its key is new; 0 for other accesses.
-std::uint64_t memory_needed(const kv::KeyAccess& access) {
-  constexpr std::uint64_t kReceiptBytes = kv::kReceiptPrefix.size() + 56;
-  if (access.kind != kv::KeyAccess::Kind::put || kv::is_system_key(access.key)) return 0;
-  std::uint64_t entry = kv::Tree::memory_of({access.key, access.value});
-  if (access.has_ttl || access.lease != kNoLease)
-    entry += kv::Leases::kBytesEach + access.key.size();
-  return entry + (access.receipt ? kv::Tree::memory_of({access.key, {}}) + kReceiptBytes : 0);
-}
-
-// As memory_needed() counts it.
-std::uint64_t memory_held(const kv::Tree& tree, const kv::KeyAccess& access) {
-  const auto entry = tree.find(access.key);
-  if (!entry) return 0;
-  const bool frees_lease = entry->lease != kNoLease && !access.is_computed;
-  return kv::Tree::memory_of(*entry) +
-         (frees_lease ? kv::Leases::kBytesEach + access.key.size() : 0);
-}
-
-// What all accesses need, less the entries that they replace in `tree`.
-std::uint64_t growth_in(const kv::Tree& tree, const kv::Operation& operation) {
-  std::uint64_t growth = 0;
-  kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
-    const std::uint64_t needed = memory_needed(access);
-    if (needed == 0) return;
-    growth += needed - std::min(needed, access.to ? 0 : memory_held(tree, access));
-  });
-  return growth;
-}
-
-// Whether it deletes as much as it adds, apart from the small keys of locks and groups. Conditions
-// or commands in flight may prove that wrong, so such commands have a limit too.
-bool helps_to_free(const kv::Tree& tree, const kv::Operation& operation, std::uint64_t growth) {
-  constexpr std::size_t kSmallValueBytesMax = 1024;
-  if (kv::traits_of(operation).helps_to_free) return true;
-  int ranges_left = 4;  // each may be deep
-  std::uint64_t exempt_bytes = 0;
-  kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
-    if (access.kind != kv::KeyAccess::Kind::remove) {
-      const bool is_small = access.value.size() <= kSmallValueBytesMax;
-      if (is_small && recipes::is_bookkeeping(access.key)) exempt_bytes += memory_needed(access);
-    } else if (!access.to) {
-      exempt_bytes += memory_held(tree, access);
-    } else if (ranges_left-- > 0) {
-      exempt_bytes += kv::Tree::memory_of(tree.totals(access.keys().range()));
-    }
-  });
-  return exempt_bytes >= growth;
-}
 
 // What it costs to walk to the bounds of a range, and to copy or compare entries.
 std::uint64_t steps_to_read(const kv::Tree& tree, const kv::KeyAccess& access) {
@@ -82,61 +30,68 @@ std::uint64_t steps_to_read(const kv::Tree& tree, const kv::KeyAccess& access) {
 struct Admission::Cutting {
   const Situation& situation;
   std::uint64_t window_bytes;
-  kv::Cost total;           // of the slots in flight and this batch
-  kv::Shortcuts shortcuts;  // none at first, so that each deep node counts once
+  Load total;                       // of the slots in flight and this batch
+  kv::Shortcuts shortcuts;          // none at first, so that each deep node counts once
+  std::vector<Shortage> shortages;  // as in Cut
+
+  [[nodiscard]] bool is_settled() const { return situation.applied >= situation.unknown_through; }
 };
 
-Requests::Cut Admission::cut_batch(Requests& requests, const Limits& limits,
-                                   const Situation& situation) {
+Admission::Cut Admission::cut_batch(Requests& requests, const Limits& limits,
+                                    const Situation& situation) {
   // A later leadership may use the slots of an earlier one again.
   std::erase_if(in_flight_, [&](const auto& each) {
     return each.first <= situation.applied || each.first >= situation.slot;
   });
-  kv::Cost before;
+  if (!postponed_topics_.empty() && !requests.has_postponed()) postponed_topics_.clear();
+  Load before;
   for (const auto& [slot, load] : in_flight_) {
-    before = {before.bytes + load.bytes, before.steps + load.steps};
+    before = {before.bytes + load.bytes, before.steps + load.steps,
+              before.disk_bytes + load.disk_bytes};
   }
-  Cutting cutting{situation, limits.window_bytes + limits.batch_bytes_max, before, {}};
-  std::function<Requests::Verdict(const Requests::Request&)> verdict_of =
-      [this, &cutting](const Requests::Request& request) { return judge(request, cutting); };
+  Cutting cutting{situation, limits.window_bytes + limits.batch_bytes_max, before, {}, {}};
+  std::function<Verdict(const Request&)> verdict_of = [this, &cutting](const Request& request) {
+    return judge(request, cutting);
+  };
   if (situation.is_at_disk_reserve) {
-    verdict_of = [this, &situation, with_room = verdict_of](const Requests::Request& request) {
-      if (!needs_disk_room(request.operation)) return with_room(request);
-      const bool is_settled = situation.applied >= situation.unknown_through;
-      return is_settled ? refuse(request) : Requests::Verdict::wait;
+    verdict_of = [this, &cutting, with_room = verdict_of](const Request& request) {
+      return needs_disk_room(request.operation) ? refuse(request, cutting) : with_room(request);
     };
   }
-  Requests::Cut cut = requests.cut_batch(limits.batch_bytes_max, limits.batch_commands_max,
-                                         situation.slot, verdict_of);
-  const kv::Cost load{cutting.total.bytes - before.bytes, cutting.total.steps - before.steps};
+  Cut cut{requests.cut_batch(limits.batch_bytes_max, limits.batch_commands_max, situation.slot,
+                             verdict_of),
+          std::move(cutting.shortages)};
+  const Load& total = cutting.total;
+  const Load load{total.bytes - before.bytes, total.steps - before.steps,
+                  total.disk_bytes - before.disk_bytes};
   if (!cut.commands.empty() && (load.bytes > 0 || load.steps > 0)) {
     in_flight_.emplace_back(situation.slot, load);
   }
   return cut;
 }
 
-inline bool Admission::was_refused(const Requests::Request& request, Instant now) const {
-  if (refused_until_.empty()) return false;
-  const auto refusal = refused_until_.find(request.key);
-  return refusal != refused_until_.end() && now < refusal->second;
+inline const Admission::Refusal* Admission::refusal_of(const Request& request, Instant now) const {
+  if (refused_.empty()) return nullptr;
+  const auto found = refused_.find(request.key);
+  return found != refused_.end() && now < found->second.until ? &found->second : nullptr;
 }
 
 // Every put comes through here. So this is inlined, and the rare cases are not.
-[[gnu::always_inline]] inline Requests::Verdict Admission::judge_growth(
-    const Requests::Request& request, Cutting& cutting, std::uint64_t own, std::uint64_t growth) {
-  using Verdict = Requests::Verdict;
-  const auto& [store, applied, slot, unknown_through, limit, now, data_bytes, is_at_disk_reserve] =
-      cutting.situation;
+[[gnu::always_inline]] inline Requests::Verdict Admission::judge_growth(const Request& request,
+                                                                        Cutting& cutting,
+                                                                        std::uint64_t own,
+                                                                        std::uint64_t growth) {
+  const Situation& situation = cutting.situation;
+  const std::uint64_t limit = situation.data_bytes_max;
   if (limit == 0 || growth == 0) return Verdict::propose;
-  if (was_refused(request, now))
-    return applied >= unknown_through ? Verdict::refuse : Verdict::wait;
+  if (refusal_of(request, situation.now) != nullptr) return refuse(request, cutting);
   // Far from the limit, count every key as new, which saves a search.
-  const std::uint64_t used = data_bytes + cutting.total.bytes;
+  const std::uint64_t used = situation.data_bytes + cutting.total.bytes;
   if (used + growth + cutting.window_bytes > limit) {
-    growth = own + growth_in(store->tree(), request.operation);
-    if (growth > 0 && applied < unknown_through) return Verdict::wait;
+    growth = own + growth_in(situation.store->tree(), request.operation);
+    if (growth > 0 && !cutting.is_settled()) return Verdict::wait;
     if (growth > 0 && used + growth > limit) {
-      const Verdict verdict = judge_above_limit(request, cutting, growth);
+      const Verdict verdict = judge_above_limit(request, cutting, own, growth);
       if (verdict != Verdict::propose) return verdict;
     }
   }
@@ -144,8 +99,8 @@ inline bool Admission::was_refused(const Requests::Request& request, Instant now
   return Verdict::propose;
 }
 
-Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cutting) {
-  kv::Cost& total = cutting.total;
+Requests::Verdict Admission::judge(const Request& request, Cutting& cutting) {
+  Load& total = cutting.total;
   const bool has_steps_left = total.steps < kStepsMax;
   const kv::Cost own = kv::cost_of(request.operation, &cutting.situation.store->leases());
   if (has_steps_left) total.steps += own.steps;
@@ -167,81 +122,93 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
   });
   // No plain put of a short key is measured, but every command for topics is.
   if (!is_measured) return judge_growth(request, cutting, own.bytes, growth);
-  return has_steps_left ? judge_with_reserve(request, cutting, own.bytes, growth)
-                        : Requests::Verdict::wait;
+  return has_steps_left ? judge_measured(request, cutting, own.bytes, growth) : Verdict::wait;
 }
 
-[[gnu::noinline]] Requests::Verdict Admission::judge_with_reserve(const Requests::Request& request,
-                                                                  Cutting& cutting,
-                                                                  std::uint64_t own,
-                                                                  std::uint64_t growth) {
-  using Verdict = Requests::Verdict;
+[[gnu::noinline]] Requests::Verdict Admission::judge_measured(const Request& request,
+                                                              Cutting& cutting, std::uint64_t own,
+                                                              std::uint64_t growth) {
   const Situation& situation = cutting.situation;
-  const QueueRoom room{*situation.store, census_, situation.data_bytes_max, cutting.total.bytes};
-  const QueueLoad demand = room.limit != 0 ? room.demand_of(request.operation) : QueueLoad();
-  if (demand.reserve > 0) {
-    const bool is_settled = situation.applied >= situation.unknown_through;
-    if (was_refused(request, situation.now)) return is_settled ? Verdict::refuse : Verdict::wait;
-    if (!room.fits(request.operation, growth, demand.reserve)) {
-      if (!is_settled) return Verdict::wait;
-      recount(situation);
-      const std::uint64_t exact = own + growth_in(room.store.tree(), request.operation);
-      if (!room.fits(request.operation, exact, demand.reserve)) return refuse(request);
-    }
+  if (const Refusal* const refusal = refusal_of(request, situation.now))
+    return refuse(request, cutting, refusal->shortage);
+  if (Draining{*situation.store, situation.data_bytes_max}.forbids(request.operation))
+    return refuse(request, cutting);
+  const std::optional<Publishing> publishing = Publishing::of(request.operation, *situation.store);
+  if (!publishing) return judge_growth(request, cutting, own, growth);
+
+  Verdict verdict = judge_topics(request, cutting, *publishing);
+  if (verdict == Verdict::postpone) {
+    for (const std::string_view topic : publishing->topics) postponed_topics_.emplace(topic);
   }
-  const Verdict verdict = judge_growth(request, cutting, own, growth);
   if (verdict != Verdict::propose) return verdict;
-  if (demand.reserve + demand.held > 0) census_.admit(situation.slot, demand);
-  if (std::holds_alternative<kv::EditTopic>(request.operation)) census_.forget_groups();
+  const std::uint64_t key_bytes = publishing->key_bytes;
+  verdict = judge_growth(request, cutting, key_bytes, growth - own + key_bytes);
+  if (verdict == Verdict::propose) cutting.total.disk_bytes += publishing->disk_bytes;
   return verdict;
 }
 
-[[gnu::noinline]] Requests::Verdict Admission::judge_above_limit(const Requests::Request& request,
-                                                                 const Cutting& cutting,
-                                                                 std::uint64_t growth) {
-  using Verdict = Requests::Verdict;
+Requests::Verdict Admission::judge_topics(const Request& request, Cutting& cutting,
+                                          const Publishing& publishing) {
   const Situation& situation = cutting.situation;
-  const QueueRoom room{*situation.store, census_, situation.data_bytes_max, cutting.total.bytes};
-  const std::uint64_t with_margin = room.limit + room.limit / 16;
+  const auto is_postponed = [this](std::string_view topic) {
+    return postponed_topics_.contains(topic);
+  };
+  if (!publishing.acknowledges && std::ranges::any_of(publishing.topics, is_postponed))
+    return Verdict::postpone;
+  const TopicRoom room{*situation.store,
+                       {.bytes = situation.message_bytes_max},
+                       {.bytes = situation.data_bytes_max}};
+  const std::uint64_t unknown = cutting.is_settled() ? 0 : cutting.window_bytes;
+  const TopicRoom::InFlight in_flight{cutting.total.disk_bytes + unknown,
+                                      cutting.total.bytes + unknown};
+  if (!room.shortage_of(publishing, in_flight)) return Verdict::propose;
+  // What is in flight may go to other topics. That shows once it is applied.
+  const std::optional<Shortage> shortage = room.shortage_of(publishing, {});
+  if (!shortage) return Verdict::wait;
+  if (request.id >= situation.swept_below && room.may_gain_from_drops(*shortage))
+    return Verdict::postpone;
+  return refuse(request, cutting, *shortage);
+}
+
+[[gnu::noinline]] Requests::Verdict Admission::judge_above_limit(const Request& request,
+                                                                 Cutting& cutting,
+                                                                 std::uint64_t own,
+                                                                 std::uint64_t growth) {
+  const Situation& situation = cutting.situation;
+  const Draining draining{*situation.store, situation.data_bytes_max, cutting.total.bytes};
+  const std::uint64_t with_margin = draining.limit + draining.limit / 16;
   const std::uint64_t used = situation.data_bytes + growth;
   bool may_fit_later =
-      used <= with_margin && helps_to_free(room.store.tree(), request.operation, growth);
-  if (may_fit_later && used + room.in_flight <= with_margin) return Verdict::propose;
-  if (std::holds_alternative<kv::Take>(request.operation)) recount(situation);
-  const QueueRoom::Exemption exemption = room.exemption_of(request.operation, growth);
-  if (exemption == QueueRoom::Exemption::now) return Verdict::propose;
-  may_fit_later = may_fit_later || exemption == QueueRoom::Exemption::after_those_in_flight;
-  return may_fit_later ? Verdict::wait : refuse(request);
+      used <= with_margin && helps_to_free(draining.store.tree(), request.operation, growth);
+  if (may_fit_later && used + draining.in_flight <= with_margin) return Verdict::propose;
+  const Draining::Exemption exemption = draining.exemption_of(request.operation, growth, own);
+  if (exemption == Draining::Exemption::now) return Verdict::propose;
+  may_fit_later = may_fit_later || exemption == Draining::Exemption::after_those_in_flight;
+  return may_fit_later ? Verdict::wait : refuse(request, cutting);
 }
 
-void Admission::count_queues(const kv::StateMachine& store, Slot applied, Slot unused) {
-  census_.forget_from(unused);
-  census_.advance(store, applied);
-}
-
-void Admission::recount(const Situation& situation) {
-  if (std::exchange(recounted_at_, situation.applied) == situation.applied) return;
-  census_.advance(*situation.store, situation.applied);
-}
-
-Requests::Verdict Admission::refuse(const Requests::Request& request) {
-  if (refused_until_.insert_or_assign(request.key, request.expires).second) {
+[[gnu::noinline]] Requests::Verdict Admission::refuse(const Request& request, Cutting& cutting,
+                                                      Shortage shortage) {
+  if (!cutting.is_settled()) return Verdict::wait;
+  cutting.shortages.push_back(shortage);
+  if (refusal_of(request, cutting.situation.now) != nullptr) return Verdict::refuse;
+  if (refused_.insert_or_assign(request.key, Refusal{request.expires, shortage}).second) {
     refusals_.push_back(request.key);
   }
   if (refusals_.size() > kRefusalsMax) {
-    refused_until_.erase(refusals_.front());
+    refused_.erase(refusals_.front());
     refusals_.pop_front();
   }
-  return Requests::Verdict::refuse;
+  return Verdict::refuse;
 }
 
+// An exploration has no topics.
 void Admission::hash_into(StateHasher& hasher) const {
-  const auto& [in_flight, refused_until, refusals, census, recounted_at] = *this;
-  hasher.add(in_flight.size(), refusals.size(), census, recounted_at);
+  const auto& [in_flight, refused, refusals, postponed_topics] = *this;
+  hasher.add(in_flight.size(), refusals.size());
   for (const auto& [slot, load] : in_flight) hasher.add(slot, load.bytes, load.steps);
-  for (const CommandKey& key : refusals) {
-    hasher.add(key.session, key.sequence, refused_until.at(key));
-  }
+  for (const CommandKey& key : refusals)
+    hasher.add(key.session, key.sequence, refused.at(key).until);
 }
 
 }  // namespace paxledger::engine

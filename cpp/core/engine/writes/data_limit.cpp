@@ -17,28 +17,10 @@ std::uint64_t DataLimit::Limit::for_results() const {
   return std::clamp(bytes / 6, 2 * kv::kTransactionWorkMax.bytes, kv::KeptValues::kBytesMax);
 }
 
-std::string DataLimit::Limit::explain(std::uint64_t queue_reserve) const {
-  std::string text =
-      "the data has reached its limit: node " + std::to_string(node.value()) + " allows " +
-      std::to_string(bytes >> 20) +
-      " MiB; delete keys, or give that node more memory or a higher limits.data_bytes";
-  if (queue_reserve == 0) return text;
-  return text + ". New messages and groups must also leave " +
-         std::to_string((queue_reserve + 1023) >> 10) +
-         " KiB free for the failures of unfinished messages; finish or purge those";
-}
-
-DataLimit::Limit DataLimit::lowest(const std::vector<NodeId>& voters) const {
-  Limit limit = own_;
-  for (const auto& [node, bytes] : peers_) {
-    const bool is_lower = limit.bytes == 0 || bytes < limit.bytes;
-    if (is_lower && std::ranges::find(voters, node) != voters.end()) limit = {node, bytes};
-  }
-  return limit;
-}
-
-void DataLimit::hear(NodeId from, std::uint64_t bytes) {
-  if (bytes != 0) peers_[from] = bytes;
+std::string DataLimit::Limit::explain() const {
+  return "the data has reached its limit: node " + std::to_string(node.value()) + " allows " +
+         std::to_string(bytes >> 20) +
+         " MiB; delete keys, or give that node more memory or a higher limits.data_bytes";
 }
 
 void DataLimit::report(const std::vector<NodeId>& voters, const Step& step) {
@@ -50,8 +32,8 @@ void DataLimit::report(const std::vector<NodeId>& voters, const Step& step) {
 }
 
 void DataLimit::hash_into(StateHasher& hasher) const {
-  const auto& [own, peers, is_reached] = *this;
-  hasher.add(own.bytes, peers, is_reached);
+  const auto& [limits, is_reached] = *this;
+  hasher.add(limits, is_reached);
 }
 
 }  // namespace paxledger::engine

@@ -26,8 +26,11 @@ bool stores_value(const kv::KeyAccess& access) {
 }  // namespace
 
 bool needs_disk_room(const kv::Operation& operation) {
+  if (std::holds_alternative<kv::RestoreMessages>(operation)) return true;
   if (kv::sender_of(operation) != kv::Sender::writer) return false;
-  bool needs_room = std::holds_alternative<kv::Publish>(operation);
+  const auto* const append = std::get_if<kv::Append>(&operation);
+  bool needs_room = std::holds_alternative<kv::Publish>(operation) ||
+                    (append != nullptr && append->parts().count > 0);
   kv::for_each_access(operation, [&needs_room](const kv::KeyAccess& access) {
     needs_room = needs_room || stores_value(access);
   });

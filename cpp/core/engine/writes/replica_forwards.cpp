@@ -79,6 +79,10 @@ void Replica::Impl::on(NodeId from, const paxos::ForwardReply& message) {
   kv::CommandResult result{message.code, message.revision, message.value};
   if (result.has_refusal())
     result.reason = static_cast<Reason>(std::exchange(result.revision, {}).value());
+  if (result.reason == Reason::message_limit) {
+    return refuse_messages(requests_.take(message.id)->origin, definite,
+                           std::string(message.value.view()));
+  }
   // An earlier leader may have proposed its copy.
   if (message.code == ErrorCode::overloaded && !definite) result = {ErrorCode::timeout, {}, {}};
   if (result.code == ErrorCode::timeout || is_refusal(result.code)) {

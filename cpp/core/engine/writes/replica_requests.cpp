@@ -77,6 +77,8 @@ void Replica::Impl::propose_queued() {
   propose_version();
   propose_conversion();
   propose_for_leases();
+  if (applied_.store().may_have_topics()) propose_failure_limit();
+  if (!applied_.store().runs().empty() || requests_.has_postponed()) propose_drops();
   propose_cleanup();
   if (requests_.queued() == 0) leader_->batch_wait.on_empty(!leader_->window().empty());
   while (leader_->is_past_barrier() && requests_.queued() > 0 && !is_disputed()) {
@@ -94,7 +96,7 @@ void Replica::Impl::propose_queued() {
       const Instant leaves_at = leader_->batch_wait.leaves_at(
           requests_.queued(), requests_.queued_bytes(), !window.empty(), now_);
       if (leaves_at > now_) {
-        leader_->batch_leaves_at = leaves_at;
+        leader_->batch_leaves_at = std::min(leader_->batch_leaves_at, leaves_at);
         return;
       }
     }
@@ -116,20 +118,31 @@ NodeId Replica::Impl::voter_at_reserve() const {
 
 std::vector<SharedBytes> Replica::Impl::cut_batch() {
   const NodeId at_reserve = voter_at_reserve();
-  Requests::Cut cut = admission_.cut_batch(
+  const TopicRoom room = topic_room();
+  Admission::Cut cut = admission_.cut_batch(
       requests_, settings_.limits,
       {.store = &applied_.store(),
        .applied = applied_slot(),
        .slot = leader_->next_slot(),
        .unknown_through = std::max(leader_->barrier(), requests_.expired_through()),
-       .data_bytes_max = data_limit_.lowest(voters_).bytes,
+       .data_bytes_max = room.data_limit.bytes,
        .now = now_,
        .data_bytes = applied_.store().memory_bytes(),
-       .is_at_disk_reserve = at_reserve != kNobody});
-  for (const auto& request : cut.refused) {
-    refuse_growth(request.origin, !request.is_exposed(),
-                  needs_disk_room(request.operation) ? at_reserve : kNobody);
+       .is_at_disk_reserve = at_reserve != kNobody,
+       .message_bytes_max = room.budget.bytes,
+       .swept_below = leader_->finished_sweep.swept_below()});
+  for (std::size_t i = 0; i < cut.refused.size(); ++i) {
+    const Requests::Request& request = cut.refused[i];
+    const Shortage shortage = cut.shortages.at(i);
+    if (shortage.is_of_topic()) {
+      refuse_messages(request.origin, !request.is_exposed(),
+                      room.explain(shortage, request.operation));
+    } else {
+      refuse_growth(request.origin, !request.is_exposed(),
+                    needs_disk_room(request.operation) ? at_reserve : kNobody);
+    }
   }
+  if (requests_.has_postponed()) plan_next_drops();
   return std::move(cut.commands);
 }
 
@@ -139,8 +152,16 @@ void Replica::Impl::refuse_growth(const Origin& origin, bool is_only_copy, NodeI
   // A ForwardReply has no message, so its unused revision names the node.
   if (std::holds_alternative<RemoteOrigin>(origin)) refused.revision = Revision(at_reserve.value());
   answer(origin, is_only_copy ? refused : kv::CommandResult{ErrorCode::timeout},
-         at_reserve == kNobody ? data_limit_.lowest(voters_).explain(admission_.queue_reserve())
+         at_reserve == kNobody ? data_limit_.lowest(voters_).explain()
                                : explain_disk_reserve(at_reserve));
+}
+
+void Replica::Impl::refuse_messages(const Origin& origin, bool is_only_copy, std::string why) {
+  if (!is_only_copy) return refuse(origin, ErrorCode::timeout, std::move(why));
+  kv::CommandResult refused{.code = ErrorCode::too_large, .reason = Reason::message_limit};
+  // A ForwardReply has no message, so its value carries the sentence.
+  if (std::holds_alternative<RemoteOrigin>(origin)) refused.value = SharedBytes(std::string(why));
+  answer(origin, refused, std::move(why));
 }
 
 // Refuse commands that would be applied after their clients gave up: they have had no effect yet,

@@ -35,7 +35,7 @@ Requests::Request& Requests::at(std::uint64_t id) {
 
 void Requests::enqueue(std::uint64_t id) {
   Request& request = at(id);
-  if (request.stage == Stage::queued || request.stage == Stage::proposed) return;
+  if (request.stage != Stage::waiting && request.stage != Stage::forwarded) return;
   request.stage = Stage::queued;
   for_each_copy(request.key, [&](const Request& copy) {
     if (copy.stage != Stage::proposed) return;
@@ -64,26 +64,46 @@ Requests::Cut Requests::cut_batch(std::size_t bytes_max, std::size_t count_max, 
   for (; !queue_.empty() && batch.size() < count_max; queue_.pop_front()) {
     const Place* const place = place_of_first();
     if (place == nullptr) continue;
-    const Request& request = requests_[*place];
+    Request& request = requests_[*place];
     const SharedBytes& command = request.command;
     if (!batch.empty() && bytes + command.size() > bytes_max) break;
     const Verdict verdict = judge(request);
-    if (verdict == Verdict::wait) break;
-    if (verdict == Verdict::refuse) {
-      cut.refused.push_back(remove(*place));
+    if (verdict != Verdict::propose) {
+      if (verdict == Verdict::wait) break;
+      if (verdict == Verdict::refuse) cut.refused.push_back(remove(*place));
+      if (verdict == Verdict::postpone) postpone(request);
       continue;
     }
     bytes += command.size();
     batch.push_back(command);
     for_each_copy(request.key, [&](Request& copy) {
-      if (copy.stage != Stage::queued) return;
+      if (copy.stage == Stage::queued) {
+        queued_bytes_ -= copy.command.size();
+      } else if (copy.stage != Stage::postponed) {
+        return;
+      }
       copy.stage = Stage::proposed;
       copy.slot = slot;
       copy.was_proposed = true;
-      queued_bytes_ -= copy.command.size();
     });
   }
   return cut;
+}
+
+void Requests::postpone(Request& request) {
+  request.stage = Stage::postponed;
+  queued_bytes_ -= request.command.size();
+  postponed_.push_back(request.id);
+}
+
+void Requests::resume() {
+  for (; !postponed_.empty(); postponed_.pop_back()) {
+    const Request* const request = find(postponed_.back());
+    if (request == nullptr || request->stage != Stage::postponed) continue;
+    at(request->id).stage = Stage::queued;
+    queue_.push_front(request->id);
+    queued_bytes_ += request->command.size();
+  }
 }
 
 std::vector<Requests::Request> Requests::take_late(Instant until) {
@@ -99,6 +119,7 @@ std::vector<Requests::Request> Requests::take_late(Instant until) {
 
 void Requests::on_leadership_lost() {
   queue_.clear();
+  postponed_.clear();
   queued_bytes_ = 0;
   expired_through_ = Slot(0);
   const auto all = by_id_;
@@ -217,7 +238,8 @@ Requests::Request Requests::remove(Place place) {
 
 void Requests::describe(std::vector<QueuedItem>& items, std::size_t count_max) const {
   using Shown = QueuedItem::Stage;  // in the order of Stage
-  constexpr std::array kShown{Shown::waiting, Shown::forwarded, Shown::queued, Shown::in_flight};
+  constexpr std::array kShown{Shown::waiting, Shown::forwarded, Shown::queued, Shown::queued,
+                              Shown::in_flight};
   by_id_.for_each([&](std::uint64_t, Place place) {
     if (items.size() >= count_max) return;
     const Request& request = requests_[place];
@@ -240,7 +262,7 @@ void Requests::hash_into(StateHasher& hasher) const {
   // The limits are settings, the indexes follow from the requests, and slots matter only
   // near the limit for the data, which no exploration reaches. Nor does one check its Forwards.
   const auto& [limits, next_id, requests, free, by_id, by_key, by_expiry, queue, queued_bytes,
-               bytes, expired_through] = *this;
+               postponed, bytes, expired_through] = *this;
   hasher.add(next_id, size(), queue, queued_bytes, bytes);
   by_id.for_each([&](std::uint64_t, Place place) {
     const auto& [id, origin, command, operation, key, expires, stage, slot, was_proposed, sends,

@@ -42,10 +42,11 @@ struct CommandKey {
   return {command.session, command.sequence};
 }
 
-// A request is in one of four stages:
+// A request is in one of five stages:
 //   waiting    until a leader is known, or to be forwarded again
 //   forwarded  to the current leader, or to a peer on the way to it
 //   queued     this node leads and will propose it
+//   postponed  this node leads, and lets later requests pass until resume()
 //   proposed   in a slot of this leadership
 //
 // Invariants:
@@ -57,7 +58,7 @@ struct CommandKey {
 //     one command more.
 class Requests {
  public:
-  enum class Stage : std::uint8_t { waiting, forwarded, queued, proposed };
+  enum class Stage : std::uint8_t { waiting, forwarded, queued, postponed, proposed };
 
   struct Request {
     std::uint64_t id = 0;
@@ -97,7 +98,7 @@ class Requests {
 
   // Queues a request, unless a copy of its command is proposed already.
   void enqueue(std::uint64_t id);
-  enum class Verdict : std::uint8_t { propose, wait, refuse };
+  enum class Verdict : std::uint8_t { propose, wait, postpone, refuse };
   struct Cut {
     std::vector<SharedBytes> commands;
     std::vector<Request> refused;  // they are removed
@@ -106,6 +107,11 @@ class Requests {
   // wait. The caller proposes them at `slot`.
   [[nodiscard]] Cut cut_batch(std::size_t bytes_max, std::size_t count_max, Slot slot,
                               const std::function<Verdict(const Request&)>& judge);
+  [[nodiscard]] bool has_postponed() const { return !postponed_.empty(); }
+  // Puts the postponed requests back at the front of the queue, in their order.
+  void resume();
+  // Every request that has arrived so far has a lower id.
+  [[nodiscard]] std::uint64_t next_id() const { return next_id_; }
   // The highest slot of a proposed request that has expired.
   [[nodiscard]] Slot expired_through() const { return expired_through_; }
 
@@ -154,6 +160,7 @@ class Requests {
 
   Request& at(std::uint64_t id);
   Request remove(Place place);
+  void postpone(Request& request);
   // Returns the place of the request at the front of the queue, or null if that request has ended
   // or is no longer queued.
   [[nodiscard]] const Place* place_of_first() const;
@@ -176,7 +183,8 @@ class Requests {
   // Requests in stage `queued`. Some may have ended, or be proposed as a copy of another.
   std::deque<std::uint64_t> queue_;
   std::size_t queued_bytes_ = 0;
-  std::size_t bytes_ = 0;  // of all commands
+  std::vector<std::uint64_t> postponed_;  // as queue_, for the stage `postponed`
+  std::size_t bytes_ = 0;                 // of all commands
   Slot expired_through_;
 };
 

@@ -112,7 +112,7 @@ FinishedMessages find_finished(const Tree& tree, const TopicKeys& topic, NumberR
   const std::vector<GroupPlace> groups = groups_with_cursor(tree, topic);
   range.last = std::min(range.last, finished_through(tree, topic, groups));
   const GivenMessages given = GivenMessages::in(tree, topic, groups, range);
-  FinishedMessages finished{given.gaps(), given.next};
+  FinishedMessages finished{given.gaps(), given.next, given.work + groups.size()};
   const RunList list(tree, topic.prefix);
   std::erase_if(finished.ranges, [&list](NumberRange gap) { return !list.first_in(gap); });
   return finished;

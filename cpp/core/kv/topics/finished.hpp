@@ -48,6 +48,7 @@ struct GivenMessages {
 struct FinishedMessages {
   std::vector<NumberRange> ranges;  // Each has a kept message.
   std::optional<Revision> next;     // where to continue, if the range may have further ones
+  std::uint64_t work = 0;           // in keys of groups
 };
 // Finds the finished messages at the start of the range, in a bounded step.
 [[nodiscard]] FinishedMessages find_finished(const Tree& tree, const TopicKeys& topic,

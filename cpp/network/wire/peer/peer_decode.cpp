@@ -56,6 +56,7 @@ bool add_tail(Heartbeat& m, std::string_view bytes) {
   m.seen = {in.id<Incarnation>(), in.id<Epoch>(), in.number<std::uint64_t>()};
   m.is_watched = !in.empty() && in.number<std::uint8_t>() != 0;
   if (!in.empty()) m.health = get_health(in);
+  if (!in.empty()) m.message_bytes_max = in.number<std::uint64_t>();
   return !in.failed();
 }
 

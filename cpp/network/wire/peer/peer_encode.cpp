@@ -103,6 +103,7 @@ ForwardReply tail_of(const Heartbeat& m) {
   append_le(bytes, m.seen.log_position);
   if (m.is_watched || m.health) bytes += m.is_watched ? '\1' : '\0';
   if (m.health) append_health(bytes, *m.health);
+  if (m.health && m.message_bytes_max != 0) append_le(bytes, m.message_bytes_max);
   return {.id = kHeartbeatTailId, .value = SharedBytes(std::move(bytes))};
 }
 

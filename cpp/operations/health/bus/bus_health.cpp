@@ -26,8 +26,19 @@ constexpr double kRecentRefusalSeconds = 15;
 constexpr std::uint64_t kRepeatedRefusalsMin = 3;
 // The verdict stays short.
 constexpr std::size_t kProblemsOfOneKindMax = 3;
-// A topic is to blame for full data if it has a tenth of the limit.
-constexpr std::uint64_t kLargeTopicDivisor = 10;
+// A topic is near its budget once it has this part of the size at which it stops.
+constexpr double kNearBudget = 0.8;
+
+std::string group_label(const kv::TopicStatus& topic, const kv::GroupStatus& group) {
+  return fmt::format("group {} of topic {}", as_typed(group.name), as_typed(topic.name));
+}
+
+std::string group_command(const kv::TopicStatus& topic, const char* option,
+                          const kv::GroupStatus& group) {
+  const std::string line = fmt::format("`paxledger topic {} {} {}`", shell_word(topic.name), option,
+                                       shell_word(group.name));
+  return as_typed(line, line.size());
+}
 
 class BusAssessment {
  public:
@@ -36,10 +47,15 @@ class BusAssessment {
   void run() {
     for (const FrontReport& front : report_.fronts) check_front(front);
     for (const client::SubscriberStatus& each : report_.subscribers) check_subscriber(each);
+    check_budget();
     for (const kv::TopicStatus& topic : report_.topics) {
       check_retention(topic);
-      check_size(topic);
+      check_failures(topic);
       check_readers(topic);
+    }
+    if (overtaken_topics_ > kProblemsOfOneKindMax) {
+      note("topics", fmt::format("the same has happened in {} more",
+                                 overtaken_topics_ - kProblemsOfOneKindMax));
     }
     if (!report_.error.empty()) note("topics", "NOT all checked: " + report_.error);
     for (const auto& [kind, count] : counts_) {
@@ -148,7 +164,7 @@ class BusAssessment {
     const std::string name = fmt::format("subscriber {} of topic {}", as_typed(subscriber.name),
                                          as_typed(subscriber.topic));
     if (subscriber.is_before_restore) {
-      check_restored(name, subscriber);
+      add("subscriber_overtaken", name + ": its place is from before a restore, so it may miss messages");
     } else if (subscriber.pruning == Pruning::overtaken) {
       add("subscriber_overtaken",
           name + ": the pruning has passed its place, so it may miss messages");
@@ -166,17 +182,6 @@ class BusAssessment {
     }
   }
 
-  void check_restored(const std::string& name, const client::SubscriberStatus& subscriber) {
-    const std::string text = name + ": its place is from before a restore";
-    if (!subscriber.is_lag_exact) {
-      add("subscriber_overtaken", text + ", so it may miss messages");
-    } else if (report_.has_entry_for(subscriber)) {
-      note("zeromq", text + ", and it will get all later messages that the backup had");
-    } else {
-      add("subscriber_overtaken", text + ", so a client must rewind it");
-    }
-  }
-
   void check_retention(const kv::TopicStatus& topic) {
     const std::uint64_t keep = topic.retention.keep;
     for (const kv::GroupStatus& group : topic.groups) {
@@ -186,12 +191,24 @@ class BusAssessment {
           fmt::format("topic {} keeps only {} messages, and its group {} has not done {}",
                       as_typed(topic.name), keep, as_typed(group.name), undone));
     }
-    const bool is_unlimited = keep == 0 && topic.retention.keep_for_ms == 0 &&
-                              (!topic.retention.until_acked || topic.groups.empty());
-    // Other topics may be logs that somebody keeps on purpose.
-    if (is_unlimited && entries_.contains(topic.name)) {
-      add("topic_unlimited", fmt::format("topic {} has no retention, so it grows without a limit",
-                                         as_typed(topic.name)));
+    // The count never falls, so it is no problem that somebody could end.
+    if (topic.lost > 0 && ++overtaken_topics_ <= kProblemsOfOneKindMax) {
+      note("topics",
+           fmt::format("the retention of topic {} has deleted {} that a group had not done",
+                       as_typed(topic.name), messages_text(topic.lost)));
+    }
+  }
+
+  void check_failures(const kv::TopicStatus& topic) {
+    for (const kv::GroupStatus& group : topic.groups) {
+      if (!group.is_blocked) continue;
+      std::string text = fmt::format(
+          "{} gets no new messages, because failed ones take too much memory: it has {} and {} to "
+          "retry",
+          group_label(topic, group), dead_letters_text(group.dead),
+          messages_text(group.returned + group.delayed));
+      if (group.dead > 0) text += ", see " + group_command(topic, "--dead", group);
+      add("group_blocked", std::move(text));
     }
   }
 
@@ -214,16 +231,10 @@ class BusAssessment {
   }
 
   void check_group(const kv::TopicStatus& topic, const kv::GroupStatus& group, Entries entries) {
-    const std::string name =
-        fmt::format("group {} of topic {}", as_typed(group.name), as_typed(topic.name));
-    const auto command = [&](const char* option) {
-      const std::string line = fmt::format("`paxledger topic {} {} {}`", shell_word(topic.name),
-                                           option, shell_word(group.name));
-      return as_typed(line, line.size());
-    };
+    const std::string name = group_label(topic, group);
     if (group.dead > 0) {
       note("zeromq", fmt::format("{} has {}, see {}", name, dead_letters_text(group.dead),
-                                 command("--dead")));
+                                 group_command(topic, "--dead", group)));
     }
     std::erase_if(entries, [&group](const auto* entry) { return entry->group != group.name; });
     const auto has_worker = [](const auto* entry) { return entry->has_socket({"PULL", "REP"}); };
@@ -234,35 +245,67 @@ class BusAssessment {
     std::string text = fmt::format("{} has no worker for {}, up to {} old", name,
                                    messages_text(group.waiting()), span_text(age_s));
     if (entries.empty()) {
-      text += fmt::format(
-          ", and no entry names it{}: if nobody needs it, run {}",
-          topic.retention.until_acked ? ", but it keeps every later message in memory" : "",
-          command("--delete-group"));
+      const bool keeps_messages = topic.retention.until_acked || topic.retention.is_default;
+      text += fmt::format(", and no entry names it{}: if nobody needs it, run {}",
+                          keeps_messages ? ", but it keeps every later message" : "",
+                          group_command(topic, "--delete-group", group));
     }
     add("group_unserved", std::move(text));
   }
 
-  void check_size(const kv::TopicStatus& topic) {
-    const auto bytes = report_.topic_bytes.find(topic.name);
-    if (bytes == report_.topic_bytes.end() ||
-        bytes->second < health_.data_bytes_max / kLargeTopicDivisor) {
-      return;
+  // A topic may grow while it is smaller than what is left (core/engine/writes/topic_room.hpp).
+  void check_budget() {
+    const std::uint64_t budget = health_.message_bytes_max;
+    const std::uint64_t used = health_.message_bytes;
+    if (budget == 0 || used == 0) return;
+    note("messages", fmt::format("{} of the budget of {}", volume_text(used), volume_text(budget)));
+    std::vector<const kv::TopicStatus*> largest;
+    largest.reserve(report_.topics.size());
+    for (const kv::TopicStatus& topic : report_.topics) largest.push_back(&topic);
+    std::ranges::stable_sort(largest, std::greater(), &kv::TopicStatus::bytes);
+    for (const kv::TopicStatus* const topic : largest) {
+      // It stops at half of what the other topics leave.
+      const std::uint64_t others = used - std::min(used, topic->bytes);
+      const std::uint64_t share = (budget - std::min(budget, others)) / 2;
+      if (topic->bytes >= share) {
+        add("topic_at_budget",
+            fmt::format("topic {} takes no more messages, because its {} are its whole share of "
+                        "the budget{}",
+                        as_typed(topic->name), volume_text(topic->bytes), holder_text(*topic)));
+      } else if (static_cast<double>(topic->bytes) > kNearBudget * static_cast<double>(share)) {
+        add("topic_near_budget",
+            fmt::format("topic {} keeps {}, and takes no more messages at {}{}",
+                        as_typed(topic->name), volume_text(topic->bytes), volume_text(share),
+                        holder_text(*topic)));
+      }
     }
-    std::string text =
-        fmt::format("topic {} fills the data with about {} in {} messages", as_typed(topic.name),
-                    volume_text(bytes->second), topic.messages);
+  }
+
+  // Says who or what keeps the messages of a topic.
+  [[nodiscard]] std::string holder_text(const kv::TopicStatus& topic) const {
     const auto slowest = std::ranges::max_element(topic.groups, {}, &kv::GroupStatus::waiting);
-    if (slowest != topic.groups.end() && slowest->waiting() > 0) {
-      text +=
-          fmt::format(", of which {} wait for its group {}{}", slowest->waiting(),
-                      as_typed(slowest->name), slowest->held == 0 ? ", on which nobody works" : "");
+    const std::uint64_t waiting = slowest == topic.groups.end() ? 0 : slowest->waiting();
+    const client::SubscriberStatus* last = nullptr;
+    for (const client::SubscriberStatus& each : report_.subscribers) {
+      const bool is_further_behind = each.lag > (last == nullptr ? waiting : last->lag);
+      if (each.topic == topic.name && is_further_behind) last = &each;
     }
-    add("topic_fills_data", std::move(text));
+    if (last != nullptr && topic.retention.is_default)
+      return fmt::format(": its subscriber {} is behind", as_typed(last->name));
+    if (waiting > 0) {
+      return fmt::format(": its group {}{} has not done {}", as_typed(slowest->name),
+                         slowest->held == 0 ? ", on which nobody works," : "",
+                         messages_text(waiting));
+    }
+    if (!topic.retention.is_default) return ": its retention keeps them";
+    if (!topic.groups.empty()) return ": its groups hold them, or have failed on them";
+    return ": it has no retention, and no reader that finishes them";
   }
 
   const BusReport& report_;
   Health& health_;
   std::map<std::string, std::size_t> counts_;  // of the problems, by kind
+  std::size_t overtaken_topics_ = 0;
   // Those of the running fronts, by topic.
   std::map<std::string, Entries> entries_;
 };

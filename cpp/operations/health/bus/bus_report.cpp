@@ -7,15 +7,12 @@
 #include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "client/bus/topics.hpp"
-#include "client/keys/scan.hpp"
 #include "operations/health/health.hpp"
 
 namespace paxledger::health {
 namespace {
 
 constexpr std::size_t kTopicPagesMax = 25;
-constexpr std::size_t kTopicsMeasured = 8;
-constexpr std::size_t kMessagesSampled = 4;
 
 client::CallOptions bus_call() {
   return {.deadline = std::chrono::seconds(2)};
@@ -23,33 +20,6 @@ client::CallOptions bus_call() {
 
 bool has_problem(const Health& health, std::string_view kind) {
   return std::ranges::count(health.attention, kind, &Health::Problem::kind) > 0;
-}
-
-// No request returns the size of a topic, so its oldest messages stand for all.
-std::uint64_t estimate_bytes(client::Client& client, const kv::TopicStatus& topic) {
-  const client::Query query{.prefix = kv::TopicKeys(topic.name).message_prefix(),
-                            .limit = kMessagesSampled};
-  const auto scanned = client::scan(client, query, bus_call());
-  if (!scanned) return 0;
-  std::uint64_t count = 0;
-  std::uint64_t bytes = 0;
-  (void)scanned->pages->drain([&](const kv::ScanItem& item) {
-    ++count;
-    bytes += item.key.view().size() + item.value.view().size();
-  });
-  return count == 0 ? 0 : bytes / count * topic.messages;
-}
-
-void measure_topics(client::Client& client, BusReport& report) {
-  std::vector<const kv::TopicStatus*> largest;
-  for (const kv::TopicStatus& topic : report.topics) {
-    if (topic.messages > 0) largest.push_back(&topic);
-  }
-  std::ranges::stable_sort(largest, std::greater(), &kv::TopicStatus::messages);
-  largest.resize(std::min(largest.size(), kTopicsMeasured));
-  for (const kv::TopicStatus* const topic : largest) {
-    report.topic_bytes[topic->name] = estimate_bytes(client, *topic);
-  }
 }
 
 // Adds the topics whose keys begin with the prefix of the query, and their subscribers.
@@ -97,28 +67,16 @@ const kv::GroupStatus* BusReport::group_of(const FrontReport::Entry& entry) cons
   return nullptr;
 }
 
-bool BusReport::has_entry_for(const client::SubscriberStatus& subscriber) const {
-  const auto serves_it = [&subscriber](const FrontReport::Entry& entry) {
-    return entry.topic == subscriber.topic && entry.subscriber == subscriber.name;
-  };
-  return std::ranges::any_of(fronts, [&serves_it](const FrontReport& front) {
-    return front.state == FrontReport::State::running &&
-           std::ranges::any_of(front.entries, serves_it);
-  });
-}
-
 BusReport read_topics(client::Client& client, const Health& health, std::optional<Duration> history,
                       std::vector<FrontReport> fronts) {
   BusReport report{.fronts = std::move(fronts)};
-  const bool is_full = has_problem(health, "data_full");
-  const bool lacks_room =
-      is_full || has_problem(health, "disk_full") || has_problem(health, "disk_at_reserve");
+  const bool lacks_room = has_problem(health, "data_full") || has_problem(health, "disk_full") ||
+                          has_problem(health, "disk_at_reserve");
   if (health.takes_writes != true && !(lacks_room && health.serves_reads)) return report;
   if (const auto added = add_visible_topics(client, history, report); !added) {
     report.error = added.error().message;
   }
   report.read_at_ms = os::wall_now().microseconds() / 1000;
-  if (is_full || has_problem(health, "data_near_limit")) measure_topics(client, report);
   return report;
 }
 

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -20,15 +19,11 @@ struct BusReport {
   // The cluster tells the rest, so it is empty without a leader.
   std::vector<kv::TopicStatus> topics;
   std::vector<client::SubscriberStatus> subscribers;
-  // Estimates for the topics with the most messages, if the data is near its limit.
-  std::map<std::string, std::uint64_t> topic_bytes;
   std::string error;             // why the topics or the subscribers are incomplete
   std::uint64_t read_at_ms = 0;  // the Unix time at which the topics were read
 
   // Returns the group of an entry, or null if it has none, or that is unknown.
   [[nodiscard]] const kv::GroupStatus* group_of(const FrontReport::Entry& entry) const;
-  // Whether a running front serves this subscriber.
-  [[nodiscard]] bool has_entry_for(const client::SubscriberStatus& subscriber) const;
 };
 
 // Adds the topics and subscribers to `fronts`, unless `health` shows that the cluster would not

@@ -38,6 +38,7 @@ std::string entry_state_text(const BusReport& report, const FrontReport& front,
     const std::uint64_t waiting = group->waiting() + group->delayed;
     if (waiting > 0) text += fmt::format(", {} waiting", messages_text(waiting));
     if (group->dead > 0) text += ", " + dead_letters_text(group->dead);
+    if (group->is_blocked) text += ", BLOCKED by failures";
   }
   return text;
 }
@@ -72,6 +73,7 @@ nlohmann::ordered_json groups_json(const BusReport& report) {
       each["held"] = group.held;
       each["delayed"] = group.delayed;
       each["dead"] = group.dead;
+      each["blocked"] = group.is_blocked;
       each["oldest_age_s"] = age_s ? Value(*age_s) : Value(nullptr);
     }
   }
@@ -89,6 +91,8 @@ std::string span_text(double seconds) {
 
 std::string volume_text(std::uint64_t bytes) {
   if (bytes < 1 << 10) return fmt::format("{} B", bytes);
+  if (bytes >= std::uint64_t{10} << 30)
+    return fmt::format("{:.0f} GiB", static_cast<double>(bytes) / (1 << 30));
   const bool is_small = bytes < 1 << 20;
   return fmt::format("{:.0f} {}", static_cast<double>(bytes) / (is_small ? 1 << 10 : 1 << 20),
                      is_small ? "KiB" : "MiB");

@@ -103,9 +103,10 @@ void write_state(MetricsText& text, const Report& report) {
   text.gauge("data_bytes", "Memory that keys and values take.", status.data_bytes);
   text.gauge("data_limit_bytes", "Limit for the data: the lowest of this node and the voters.",
              status.data_bytes_max);
-  text.gauge("queue_reserve_bytes", "Part of the limit that publishes leave free for failed jobs.",
-             status.queue_reserve_bytes);
   text.gauge("data_full", "1 if writes that grow the data are refused.", status.data_full);
+  text.gauge("message_bytes", "Bytes of the messages that all topics keep.", status.message_bytes);
+  text.gauge("message_limit_bytes", "Budget for messages: the lowest of this node and the voters.",
+             status.message_bytes_max);
   text.gauge("queue_commands", "Commands that wait to be proposed.", status.queued_commands);
   text.gauge("queue_bytes", "Bytes of these commands.", status.queued_bytes);
   text.gauge("slots_in_flight", "Slots proposed and not yet applied.", status.slots_in_flight);
@@ -131,12 +132,11 @@ void write_topics(MetricsText& text, const std::vector<kv::TopicStatus>& topics)
   for (const auto& topic : topics) {
     text.sample({name_label("topic", topic.name)}, topic.retention.keep);
   }
-  text.begin_gauge("topic_unlimited", "1 if no retention deletes the messages of a topic.");
-  for (const auto& topic : topics) {
-    const auto& [keep, keep_for_ms, until_acked] = topic.retention;
-    text.sample({name_label("topic", topic.name)},
-                keep == 0 && keep_for_ms == 0 && (!until_acked || topic.groups.empty()));
-  }
+  text.begin_gauge("topic_bytes", "Bytes of the messages that a topic keeps.");
+  for (const auto& topic : topics) text.sample({name_label("topic", topic.name)}, topic.bytes);
+  text.begin_counter("topic_overtaken_messages_total",
+                     "Messages that the retention has deleted before all groups had done them.");
+  for (const auto& topic : topics) text.sample({name_label("topic", topic.name)}, topic.lost);
 }
 
 void write_groups(MetricsText& text, const std::vector<kv::TopicStatus>& topics) {
@@ -152,6 +152,13 @@ void write_groups(MetricsText& text, const std::vector<kv::TopicStatus>& topics)
       sample("held", group.held);
       sample("delayed", group.delayed);
       sample("dead", group.dead);
+    }
+  }
+  text.begin_gauge("group_blocked", "1 if a group gets no new messages, because too many failed.");
+  for (const auto& topic : topics) {
+    for (const auto& group : topic.groups) {
+      text.sample({name_label("topic", topic.name), name_label("group", group.name)},
+                  group.is_blocked);
     }
   }
   const std::uint64_t now_ms = os::wall_now().microseconds() / 1000;

@@ -302,7 +302,9 @@ std::string status_json(const Report& report) {
   json["data_bytes_max"] = status.data_bytes_max;
   json["data_limit_node"] = status.data_limit_node.value();
   json["data_full"] = status.data_full;
-  json["queue_reserve_bytes"] = status.queue_reserve_bytes;
+  json["message_bytes"] = status.message_bytes;
+  json["message_bytes_max"] = status.message_bytes_max;
+  json["message_limit_node"] = status.message_limit_node.value();
   json["queue"] = {{"commands", status.queued_commands},
                    {"bytes", status.queued_bytes},
                    {"in_flight", status.slots_in_flight},
