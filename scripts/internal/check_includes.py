@@ -110,7 +110,7 @@ ROWS = {
     "terminal/format.hpp terminal/json.hpp",
     "verify": "base ledger kv client old_data admin backup engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk history/audit.hpp "
-    "terminal/format.hpp terminal/json.hpp",
+    "upkeep/messages/message_audit.hpp terminal/format.hpp terminal/json.hpp",
     "cli": f"base os json {NET} ledger kv kubernetes recipes client config membership terminal "
     "health local_cluster console sim kube old_data engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk value_diff history/audit.hpp "

@@ -222,6 +222,7 @@ class StatusReader {
     field("peers", out.peers);
     field("ready", out.ready);
     field("not_ready_reason", out.not_ready_reason);
+    field("serving", out.serving);
     field("hears_quorum", out.hears_quorum);
     field("awaits_peers", out.awaits_peers);
     field("oldest_proposal_ms", out.oldest_proposal_ms);

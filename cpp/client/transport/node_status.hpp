@@ -151,7 +151,9 @@ struct NodeStatus : NodeBasics {
   [[nodiscard]] static NodeStatus parse(std::string_view text);
 
   [[nodiscard]] bool is_ready() const { return ready == true; }
-  [[nodiscard]] bool is_ready_leader() const { return is_ready() && role == "leader"; }
+  // A node that only lacks kept messages serves, and is not ready.
+  [[nodiscard]] bool is_serving() const { return is_ready() || serving; }
+  [[nodiscard]] bool is_ready_leader() const { return is_serving() && role == "leader"; }
   [[nodiscard]] bool has_leader() const { return leader != 0; }
   [[nodiscard]] bool has_voter(std::uint32_t id) const;
 
@@ -177,6 +179,7 @@ struct NodeStatus : NodeBasics {
   std::vector<PeerView> peers;
   std::optional<bool> ready;
   std::string not_ready_reason;
+  bool serving = false;
   bool hears_quorum = false;
   bool awaits_peers = false;
   std::uint64_t oldest_proposal_ms = 0;

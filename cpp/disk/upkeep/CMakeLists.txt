@@ -1,1 +1,2 @@
-paxledger_module(upkeep FOLDERS chores repair peers DEPS base ledger kv engine storage history)
+paxledger_module(upkeep FOLDERS chores repair peers messages
+                 DEPS base ledger kv engine storage history)

@@ -1,6 +1,7 @@
 #include "disk/upkeep/context.hpp"
 
 #include <algorithm>
+#include <bit>
 
 #include "base/try.hpp"
 #include "disk/storage/recovery/missed_blocks.hpp"
@@ -34,7 +35,17 @@ Context::Context(Host& its_host, Stores stores, history::Store its_history, Opti
 }
 
 Height Context::first_to_keep() const {
-  return std::max({situation.mark.first, pruned_below, first_by_policy_});
+  return std::min(std::max({situation.mark.first, pruned_below, first_by_policy_}), situation.pin);
+}
+
+// A carry may use half of the reserve, because it lets a pruning free space. A few bytes are always
+// worth it, and a full disk takes no blocks and so limits nobody. The result is a power of two, so
+// that the Holdings change seldom.
+std::uint64_t Context::room_for_carries() const {
+  if (situation.is_disk_full) return UINT64_MAX;
+  const std::uint64_t reserve = std::max(options.reserve_bytes, options.copy_reserve_bytes / 2);
+  const std::uint64_t spare = status.free_bytes - std::min(status.free_bytes, reserve);
+  return std::max<std::uint64_t>(std::bit_floor(spare), 4 * options.message_bytes);
 }
 
 Height Context::first_needed() const {
@@ -55,13 +66,18 @@ bool Context::must_free_space() const {
 
 void Context::apply_policy() {
   first_by_policy_ = blocks.first_by_policy(situation.wall);
+  // A node that was restarted while it copied its kept messages only seems to have pruned them.
+  pruned_below = std::min(pruned_below, situation.pin);
   const storage::BlockStoreOptions& settings = blocks.options();
   if (!settings.history.bytes_max) return;
   // The two snapshots hold back at most this much, and only whole files go.
   const std::uint64_t usual = std::max(*settings.history.bytes_max, 3 * options.checkpoint_bytes);
   const std::uint64_t extra = situation.data_bytes / 3 * 2 + settings.file_bytes;
-  const std::uint64_t bytes = blocks.extent().bytes;
-  is_pruning_late_ = bytes > usual && bytes - usual > extra;
+  const storage::BlockStore::Extent extent = blocks.extent();
+  // No haste frees the files from the pin on.
+  std::uint64_t unpinned = 0;
+  for (const auto& file : extent.files) unpinned += file.first < situation.pin ? file.bytes : 0;
+  is_pruning_late_ = extent.bytes > usual && std::min(extent.bytes - usual, unpinned) > extra;
 }
 
 bool Context::lacks_room() const {
@@ -103,6 +119,19 @@ Duration Context::repair_pause(Instant began) const {
   if (!appended_at || now - *appended_at > options.tick / 4) return Duration(0);
   // The limit keeps a distant peer from slowing the repair down sevenfold.
   return std::min(kRestPerWork * (now - began), options.tick / 8);
+}
+
+Task<history::State> Context::copy_state() {
+  std::optional<history::State> state;
+  awaited_states_.push_back(&state);
+  host.want_state();
+  while (!state) co_await next_event();
+  co_return std::move(*state);
+}
+
+void Context::offer_state(const history::State& state) {
+  for (std::optional<history::State>* const each : std::exchange(awaited_states_, {}))
+    *each = state;
 }
 
 Result<storage::BlockRun> Context::read_last_spare(HeightRange range, std::size_t bytes_max) {

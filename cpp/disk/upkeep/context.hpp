@@ -17,6 +17,7 @@
 #include "disk/storage/blocks/leftover_blocks.hpp"
 #include "disk/upkeep/host.hpp"
 #include "disk/upkeep/inputs.hpp"
+#include "disk/upkeep/messages/pins.hpp"
 #include "disk/upkeep/pace.hpp"
 
 namespace paxledger::upkeep {
@@ -53,7 +54,7 @@ class Context {
   Status status;    // Each chore keeps its own fields up to date.
   SharedPace pace;  // Jobs use it too.
   std::optional<Instant> appended_at;
-  std::optional<history::State> offered_state;
+  Pins pins{snapshots, options.tick};
 
   // --- what the chores tell each other
   Height first_wanted;     // Pruning waits for the base before this block.
@@ -64,13 +65,21 @@ class Context {
   // Pruning removes the files below the first block, and a copy adds some. They take turns.
   bool is_changing_old_files = false;
   std::optional<Height> snapshot_wanted_above;  // because a snapshot or a later block was lost
+  bool has_outdated_pins = false;               // Newer snapshots would let much more be pruned.
   bool has_surveyed_detached = false;
   bool derives_index = false;
   // The node has skipped these blocks with the snapshot of a peer, and has not copied all of them.
   HeightRange missed;
 
-  // The first block that the node should keep, by the prune mark and its setting `history`.
+  // The first block that the node should keep, by the prune mark, its setting `history` and the
+  // pin.
   [[nodiscard]] Height first_to_keep() const;
+  // The same by the setting alone.
+  [[nodiscard]] Height first_by_policy() const { return first_by_policy_; }
+  // Tells whether these blocks may have kept messages.
+  [[nodiscard]] bool is_pinned(HeightRange heights) const { return heights.last >= situation.pin; }
+  // How many bytes of carried messages the disk can take now.
+  [[nodiscard]] std::uint64_t room_for_carries() const;
   // Below first_to_keep() while a pending base may need older blocks, or their index.
   [[nodiscard]] Height first_needed() const;
   // Tells whether the next snapshot and the next base may not fit on the disk.
@@ -128,6 +137,11 @@ class Context {
   [[nodiscard]] Duration repair_pause(Instant began) const;
   [[nodiscard]] Instant after_ticks(int count) const { return host.now() + count * options.tick; }
 
+  // Gives a copy of the applied state, which the host passes to offer_state(). Drop it soon, since
+  // it keeps overwritten values alive.
+  Task<history::State> copy_state();
+  void offer_state(const history::State& state);
+
   // --- reading the history
 
   // Reads the highest blocks of `range` that the node has outside its store, as detached blocks or
@@ -155,6 +169,7 @@ class Context {
 
   std::function<void()> settled_;
   std::vector<std::coroutine_handle<>> waiting_;
+  std::vector<std::optional<history::State>*> awaited_states_;
   bool has_news_ = false;
   Height first_by_policy_{1};
   bool is_pruning_late_ = false;

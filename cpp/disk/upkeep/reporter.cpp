@@ -86,6 +86,10 @@ Holdings Reporter::holdings() const {
   if (policy.age_max) {
     own.age_max_us = static_cast<std::uint64_t>(*policy.age_max / std::chrono::microseconds(1));
   }
+  if (context_.first_by_policy() > context_.situation.pin)
+    own.wanted_first = context_.first_by_policy();
+  own.asked_first = context_.situation.asked_first;
+  if (context_.situation.has_pin()) own.room_bytes = context_.room_for_carries();
   if (!lag_.heights().empty()) own.gaps.push_back({Hole::Part::blocks, lag_.heights()});
   for (const Hole& hole : context_.status.holes) {
     if (hole.state != Hole::State::unconfirmed)

@@ -21,6 +21,8 @@ void assert_may_prune(const Context& context, Height first) {
                 first <= std::max(situation.mark.first, situation.urgent_first),
             "without a retention, only a prune removes blocks");
   invariant(!may_lose_values_below(context, first), "pruning waits for the base");
+  invariant(first <= situation.pin, "no pruning passes the pin");
+  invariant(first <= context.pins.of_snapshots(), "no pruning passes the pin of a snapshot");
 }
 
 void assert_may_prune_index(const Context& context, Height first) {

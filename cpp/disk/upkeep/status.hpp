@@ -101,8 +101,8 @@ struct Status {
     std::uint64_t files_repaired = 0;
     std::uint64_t bytes_fetched = 0;  // from peers, to fill holes
     std::uint64_t bytes_scrubbed = 0;
-    std::uint64_t bytes_carried = 0;  // in the commands that it has asked for as the leader
-    std::uint64_t cleanups = 0;       // the number of those commands, with kv::DropFinished
+    std::uint64_t bytes_carried = 0;  // by this node as the leader
+    std::uint64_t cleanups = 0;       // its commands kv::Carry and kv::DropFinished
     std::uint64_t snapshots_written = 0;
     std::uint64_t snapshot_failures = 0;
     std::uint64_t pruning_failures = 0;

@@ -7,6 +7,8 @@
 #include "disk/upkeep/chores/pruner.hpp"
 #include "disk/upkeep/chores/scrubber.hpp"
 #include "disk/upkeep/chores/snapshotter.hpp"
+#include "disk/upkeep/messages/carrier.hpp"
+#include "disk/upkeep/messages/inventory.hpp"
 #include "disk/upkeep/peers/answerer.hpp"
 #include "disk/upkeep/repair/detached_feeder.hpp"
 #include "disk/upkeep/repair/hole_marks.hpp"
@@ -28,6 +30,8 @@ struct Upkeep::Chores {
     tasks.push_back(repairer.run());
     tasks.push_back(scrubber.run());
     tasks.push_back(compress_block_files(context));
+    tasks.push_back(free_pinned_blocks(context, peers));
+    tasks.push_back(inventory.run());
     for (const Task<>& task : tasks) task.handle().resume();
   }
 
@@ -37,6 +41,7 @@ struct Upkeep::Chores {
       const std::vector<Need> needs = find_needs(context, peers);
       hole_marks.update(needs);
       reporter.report(needs);
+      inventory.describe();
     }
     scrubber.describe(context.status);
     context.host.publish(context.status);
@@ -118,6 +123,7 @@ struct Upkeep::Chores {
   HoleMarks hole_marks{context};
   Repairer repairer{context, peers};
   Reporter reporter{context, peers, repairer};
+  Inventory inventory{context, peers};
   std::vector<Task<>> tasks;  // Declared last, because tasks refer to the members above.
 };
 
@@ -195,8 +201,8 @@ void Upkeep::receive(NodeId from, const paxos::UpkeepMessage& message) {
   chores_->context.run_chores();
 }
 
-void Upkeep::offer_state(history::State state) {
-  chores_->context.offered_state = std::move(state);
+void Upkeep::offer_state(const history::State& state) {
+  chores_->context.offer_state(state);
   chores_->context.run_chores();
 }
 
@@ -218,6 +224,13 @@ void Upkeep::verify(Verified verified) {
 void Upkeep::note_backup(Timestamp time) {
   chores_->reporter.note_backup(time);
   chores_->context.run_chores();
+}
+
+void Upkeep::hold_pin() {
+  Context& context = chores_->context;
+  const Instant now = context.host.now();
+  const bool is_held = context.pins.held(now, Pins::kTicksHeld) != kHeightMax;
+  if (is_held || context.situation.has_pin()) context.pins.hold(now);
 }
 
 // --- reads ---------------------------------------------------------------------------------------

@@ -46,7 +46,7 @@ class Upkeep {
   Result<void> add(kv::BlockRecord record);
   void receive(NodeId from, const paxos::UpkeepMessage& message);
   // Precondition: the blocks of this state were appended, unless they wait for room.
-  void offer_state(history::State state);
+  void offer_state(const history::State& state);
   // Answers by SnapshotsChanged. Precondition: the blocks of the copy were appended.
   // Errors: io; disk_full, after which the call must be repeated.
   Result<void> write_snapshot(const engine::StateCopy& copy);

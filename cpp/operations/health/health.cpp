@@ -220,7 +220,7 @@ class Assessment {
     add("cut_off", node,
         fmt::format("cut off from the leader, with a detour through node {}", own.detour));
     const bool has_disk = !own.has_full_disk() && !own.disk_stalled;
-    if (own.is_ready() && !own.non_voting && has_disk && contradicted_by(node).empty()) {
+    if (own.is_serving() && !own.non_voting && has_disk && contradicted_by(node).empty()) {
       health_.working.push_back(node);
     }
   }
@@ -246,7 +246,7 @@ class Assessment {
       add("non_voting", node, "not voting yet");
     } else if (has_lossy_link(node)) {
       // check_data_flow() reports it.
-    } else if (lag > kHearsayLagMax || (leader_ != 0 && own.ready == false)) {
+    } else if (lag > kHearsayLagMax || (leader_ != 0 && own.ready == false && !own.serving)) {
       add("behind", node, fmt::format("{} blocks behind", lag));
     } else {
       works = !differs && full != true && !stalls;
@@ -318,7 +318,7 @@ class Assessment {
     const std::size_t quorum = voters / 2 + 1;
     const bool has_leader = leader_ != 0 || has_hidden_leader(witness_);
     health_.serves_reads = has_leader && std::ranges::any_of(answers_, [](const auto& each) {
-                             return each.second.is_ready();
+                             return each.second.is_serving();
                            });
     if (voting_ < quorum && (!has_leader || leader_ == witness_)) {
       return refuse(

@@ -9,6 +9,7 @@
 #include <set>
 #include <utility>
 
+#include "base/bytes.hpp"
 #include "network/config/moments.hpp"
 
 namespace paxledger::health {
@@ -82,6 +83,34 @@ Health::Problem hole_problem(std::uint32_t node, const NodeReport& report,
     return {"history_filling", node, fmt::format("{} % of the history copied", *percent)};
   }
   return {"history_filling", node, "restoring " + what};
+}
+
+// --- kept messages -------------------------------------------------------------------------------
+
+std::string loss_text(const NodeReport::KeptMessages::Loss& loss) {
+  return fmt::format("{} of the topic {}, from {} to {}",
+                     counted(loss.count, "message", "messages"), printable(loss.topic), loss.first,
+                     loss.last);
+}
+
+std::vector<Health::Problem> message_problems(std::uint32_t node,
+                                              const NodeReport::KeptMessages& messages) {
+  std::vector<Health::Problem> problems;
+  if (messages.lost > 0) {
+    std::vector<std::string> topics;
+    topics.reserve(messages.losses.size());
+    for (const auto& loss : messages.losses) topics.push_back(printable(loss.topic));
+    std::string text = "no node has " + counted(messages.lost, "kept message", "kept messages");
+    if (!topics.empty()) text += fmt::format(" of {}", fmt::join(topics, ", "));
+    problems.push_back({"messages_lost", node,
+                        text + ", put a block file back or use `paxledger topic NAME --purge`"});
+  }
+  if (messages.state == "copying")
+    problems.push_back({"messages_missing", node, "copying kept messages"});
+  if (messages.state == "waiting")
+    problems.push_back(
+        {"messages_missing", node, "waiting for a peer that may have kept messages"});
+  return problems;
 }
 
 // --- the lines -----------------------------------------------------------------------------------
@@ -189,10 +218,10 @@ std::string age_text(const std::string& time, WallTime now) {
 }
 
 std::vector<Health::Problem> upkeep_problems(std::uint32_t node, const NodeReport& report) {
-  std::vector<Health::Problem> problems;
+  std::vector<Health::Problem> problems = message_problems(node, report.kept_messages);
   std::set<std::string> states;
   for (const Hole& hole : report.holes) states.insert(hole.state);
-  problems.reserve(states.size());
+  problems.reserve(problems.size() + states.size());
   for (const std::string& state : states) problems.push_back(hole_problem(node, report, state));
   for (const std::uint32_t peer : report.wrong_peers) {
     problems.push_back({"wrong_peer", peer, fmt::format("sent wrong history to node {}", node)});
@@ -202,6 +231,7 @@ std::vector<Health::Problem> upkeep_problems(std::uint32_t node, const NodeRepor
   };
   add_failure("snapshot_failed", "cannot write a snapshot", report.snapshot_error);
   add_failure("pruning_failed", "cannot prune", report.pruning_error);
+  add_failure("carry_failed", "cannot free old blocks", report.kept_messages.carry_obstacle);
   add_failure("repair_failed", "cannot repair", report.repair_error);
   add_failure("scrub_failed", "cannot scrub", report.scrub.error);
   return problems;
@@ -219,6 +249,7 @@ Health::Upkeep summarize_upkeep(const NodeReports& reports, WallTime now) {
     for (const Hole& hole : holes_in(report, "lost")) {
       lost.emplace(hole.first, hole_text(hole));
     }
+    for (const auto& loss : report.kept_messages.losses) lost.emplace(UINT64_MAX, loss_text(loss));
   }
   upkeep.lines.push_back({"history", history_line(reports, upkeep, now)});
   for (const auto& [first, text] : lost) upkeep.lines.push_back({"lost", text});
@@ -229,6 +260,21 @@ Health::Upkeep summarize_upkeep(const NodeReports& reports, WallTime now) {
     upkeep.lines.push_back({"refused", line});
   }
   return upkeep;
+}
+
+std::optional<std::string> missing_messages_warning(const std::vector<NodeReport>& reports,
+                                                    const std::vector<std::uint32_t>& except) {
+  for (const NodeReport& report : reports) {
+    // A node that restores its state does not know yet that there are messages.
+    const auto expects_it = [&report](const NodeReport& other) {
+      return other.kept_messages.pin && other.has_voter(report.node);
+    };
+    const std::string& state = report.kept_messages.state;
+    if (std::ranges::count(except, report.node) > 0) continue;
+    if (state == "copying" || (state == "unknown" && std::ranges::any_of(reports, expects_it)))
+      return fmt::format("node {} has not copied all kept messages yet", report.node);
+  }
+  return std::nullopt;
 }
 
 std::optional<std::string> last_copy_warning(const NodeReports& reports, std::uint32_t node) {

@@ -21,6 +21,11 @@ namespace paxledger::health {
 // Sums up the reports of the nodes that answered.
 [[nodiscard]] Health::Upkeep summarize_upkeep(const NodeReports& reports, WallTime now);
 
+// Returns a sentence if a voter other than `except` has yet to copy kept messages. Until then, no
+// further node should leave.
+[[nodiscard]] std::optional<std::string> missing_messages_warning(
+    const std::vector<NodeReport>& reports, const std::vector<std::uint32_t>& except = {});
+
 // Returns a sentence if a part of the history would, or might, leave the cluster with `node`.
 [[nodiscard]] std::optional<std::string> last_copy_warning(const NodeReports& reports,
                                                            std::uint32_t node);

@@ -1,2 +1,2 @@
-paxledger_module(verify QUICK DEPS base ledger kv engine storage history client old_data terminal backup admin
+paxledger_module(verify QUICK DEPS base ledger kv engine storage history upkeep client old_data terminal backup admin
                  PRIVATE_LIBS paxledger::json paxledger::log)

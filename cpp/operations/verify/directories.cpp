@@ -4,15 +4,13 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <optional>
 
 #include "base/try.hpp"
 #include "cmdline/terminal/format.hpp"
-#include "core/engine/checkpoints/snapshot.hpp"
-#include "core/ledger/checkpoint.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 #include "disk/storage/recovery/verify.hpp"
 #include "old_data/old_directory.hpp"
+#include "operations/verify/stored_messages.hpp"
 
 namespace paxledger::verify {
 namespace {
@@ -47,21 +45,6 @@ std::vector<std::string> data_directories(const std::string& root) {
   return found;
 }
 
-// Checks the entries against the checkpoint. The head ties the snapshot to the cluster's blocks.
-Result<storage::ChainHead> decode_snapshot(storage::SnapshotReader& reader) {
-  std::optional<engine::SnapshotDecoder> decoder;
-  RETURN_IF_ERROR(reader.read_all([&](const SharedBytes& piece) -> Result<void> {
-    if (!decoder) {
-      const auto record = ledger::decode_checkpoint(piece.view());
-      decoder.emplace(record ? record->checkpoint.cluster : ClusterId());
-    }
-    return decoder->add(piece.view());
-  }));
-  if (!decoder) return Error{ErrorCode::damaged, "it is empty"};
-  ASSIGN_OR_RETURN(state, decoder->finish());
-  return storage::ChainHead{state.height(), state.head().hash};
-}
-
 // Verifies and compares directories that all have today's format, or all the old one.
 Result<std::vector<VerifiedChain>> verify_alike(storage::Disk& disk,
                                                 const std::vector<std::string>& directories,
@@ -74,9 +57,8 @@ Result<std::vector<VerifiedChain>> verify_alike(storage::Disk& disk,
                        terminal::format_size(total), directory));
     };
     show("checking " + directory);
-    reports.push_back(are_old
-                          ? old_data::verify_old_directory(disk, directory)
-                          : storage::verify_directory(disk, directory, progress, decode_snapshot));
+    reports.push_back(are_old ? old_data::verify_old_directory(disk, directory)
+                              : verify_with_messages(disk, directory, progress));
     chains.push_back(chain_of(directory, reports.back()));
     const auto derived = disk.list(storage::DirectoryPaths{directory}.history());
     if (derived && !derived->empty())

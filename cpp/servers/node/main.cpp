@@ -1,4 +1,5 @@
 // paxledgerd: one node of a cluster.
+#include <malloc.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -149,6 +150,16 @@ void record_own_run(const config::Configuration& configuration) {
   }
 }
 
+// By default, malloc maps each large buffer anew and trims the heap soon after, so each block costs
+// page faults. disk/storage/blocks/memory_release.hpp returns the memory once writes are rare.
+void keep_buffers_in_the_heap() {
+  constexpr int kMebibyte = 1 << 20;
+  // NOLINTBEGIN(concurrency-mt-unsafe): there is one thread
+  ::mallopt(M_MMAP_THRESHOLD, 8 * kMebibyte);
+  ::mallopt(M_TRIM_THRESHOLD, 16 * kMebibyte);
+  // NOLINTEND(concurrency-mt-unsafe)
+}
+
 int run(Options options) {
   if (options.parent != 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -156,6 +167,7 @@ int run(Options options) {
   }
   // Reduce the reserved address space before the log starts its thread.
   if (config::read_memory_limits().process) config::save_address_space();
+  keep_buffers_in_the_heap();
   auto configuration = config::read_configuration(options.config);
   if (configuration && options.node == 0 && configuration->nodes_here().size() == 1) {
     options.node = configuration->nodes_here().front().value();

@@ -202,6 +202,7 @@ class Node {
   void tick_upkeep();
   void follow_growth(const kv::PruneMark& mark);
   void prune_urgently(net::ConnectionId connection, const wire::AdminRequest& request);
+  void carry_for_prune(net::ConnectionId connection, const wire::AdminRequest& request);
   void note_backup(net::ConnectionId connection, const wire::AdminRequest& request);
   void take(BackupNoted& event, engine::Output& out);
   void take(UpkeepSends& event, engine::Output& out);

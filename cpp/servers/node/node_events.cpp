@@ -228,8 +228,10 @@ Report Node::report() const {
     report.upkeep.holes.clear();
     report.upkeep.copies.reset();
     report.upkeep.since.reset();
+    report.upkeep.messages = {};
   }
   fill_in_from_upkeep(report);
+  report.keeps_messages = replica_->applied().store().runs().totals().count > 0;
   const bool awaits_first_copy = configuration_.mirror && report.status.revision == Revision(0);
   if (storage_ && (report.mirror || awaits_first_copy)) report.mirror_disk = room_.reserve.limit();
   report.disk_reserve = {room_.reserve.limit().reserve_bytes, room_.reserve.needed_bytes()};

@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t kEndBytes = sizeof(std::uint64_t);
 constexpr std::uint64_t kCompressedPieceBytesMax = std::uint64_t{16} << 20;
 constexpr std::uint64_t kSampledPiecesMax = 8;
+// For JSON, level 1 takes about half the time of the default 3, and its result is as small.
+constexpr int kCompressionLevel = 1;
 
 struct Pieces {
   std::uint64_t plain_bytes = 0;
@@ -124,7 +126,9 @@ class CompressedFile final : public ReadOnlyFile {
 class PieceCompressor {
  public:
   PieceCompressor(File& source, Pieces pieces) : source_(source), pieces_(pieces) {
-    if (context_) ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_checksumFlag, 1);
+    if (!context_) return;
+    ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_checksumFlag, 1);
+    ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_compressionLevel, kCompressionLevel);
   }
 
   // The result is valid until the next call.

@@ -19,12 +19,13 @@ class Verifier {
  public:
   // If `known_durable` is set, a torn tail above that height is harmless.
   Verifier(Disk& disk, const BlockPlace& place, const Progress& progress,
-           std::optional<Height> known_durable, bool keeps_hashes)
+           std::optional<Height> known_durable, bool keeps_hashes, BlockConsumer inspect = {})
       : disk_(disk),
         place_(place),
         progress_(progress),
         known_durable_(known_durable),
-        keeps_hashes_(keeps_hashes) {}
+        keeps_hashes_(keeps_hashes),
+        inspect_(std::move(inspect)) {}
 
   Result<VerifyReport> run(const BlockStore::Extent& extent,
                            std::uint64_t progress_step = kProgressStep) {
@@ -181,6 +182,8 @@ class Verifier {
       report_.height = header.height;
       report_.hash = block->hash;
       if (keeps_hashes_) report_.hashes.push_back(block->hash);
+      const auto inspected = inspect_ ? inspect_(*block) : Result<void>();
+      if (!inspected) problem(path_, offset, inspected.error().message);
     }
     previous_ = block->hash;
   }
@@ -197,6 +200,7 @@ class Verifier {
   const Progress& progress_;
   std::optional<Height> known_durable_;
   bool keeps_hashes_;
+  BlockConsumer inspect_;
   VerifyReport report_;
   Height next_;
   std::optional<Digest> previous_;  // unknown after a problem
@@ -295,14 +299,15 @@ Result<VerifyReport> verify_unused(Disk& disk, const BlockPlace& place, const Pr
 }  // namespace
 
 Result<VerifyReport> verify_blocks(Disk& disk, const BlockPlace& place,
-                                   const BlockStore::Extent& extent, const Progress& progress) {
+                                   const BlockStore::Extent& extent, const Progress& progress,
+                                   const BlockConsumer& inspect) {
   // The scrub pauses in `progress`, so a step is as long as it keeps the processor.
   constexpr std::uint64_t kStepBytes = std::uint64_t{256} << 10;
-  return Verifier(disk, place, progress, std::nullopt, false).run(extent, kStepBytes);
+  return Verifier(disk, place, progress, std::nullopt, false, inspect).run(extent, kStepBytes);
 }
 
 Result<VerifyReport> verify_directory(Disk& disk, const std::string& root, const Progress& progress,
-                                      const SnapshotLoader& load) {
+                                      const SnapshotLoader& load, const BlockConsumer& inspect) {
   auto directory = DataDirectory::inspect(disk, root);
   if (!directory) {
     if (directory.error().code != ErrorCode::damaged) return directory.error();
@@ -322,8 +327,9 @@ Result<VerifyReport> verify_directory(Disk& disk, const std::string& root, const
   ASSIGN_OR_RETURN(extent, extent_on_disk(disk, paths.blocks()));
   SnapshotVerifier snapshots(disk, paths.snapshots(), load);
   RETURN_IF_ERROR(snapshots.read(extent));
-  ASSIGN_OR_RETURN(report,
-                   Verifier(disk, place, progress, scan.report.blocks_through, true).run(extent));
+  ASSIGN_OR_RETURN(
+      report,
+      Verifier(disk, place, progress, scan.report.blocks_through, true, inspect).run(extent));
   snapshots.add_to(report);
   for (const LogDamage& damage : scan.damages) {
     report.problems.push_back({damage.file, damage.offset, Height(0), damage.text});

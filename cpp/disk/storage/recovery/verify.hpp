@@ -40,16 +40,18 @@ inline constexpr std::size_t kProblemsMax = 1000;
 
 // Checks the block files up to `extent`: file headers, frames, blocks, links. Changes nothing. May
 // run in another thread while the store appends. Errors: io. Damage is a problem in the report, not
-// an error.
+// an error. `inspect` gets each intact block, and its error becomes a problem too.
 [[nodiscard]] Result<VerifyReport> verify_blocks(Disk& disk, const BlockPlace& place,
                                                  const BlockStore::Extent& extent,
-                                                 const Progress& progress);
+                                                 const Progress& progress,
+                                                 const BlockConsumer& inspect = {});
 
 // The same for the whole data directory of a stopped node, including its identity, log and
 // snapshots. Without `load` it checks only the frames of snapshots. Locks the directory meanwhile.
 // Errors: configuration (no such directory, in use, newer format), io.
 [[nodiscard]] Result<VerifyReport> verify_directory(Disk& disk, const std::string& root,
                                                     const Progress& progress,
-                                                    const SnapshotLoader& load = {});
+                                                    const SnapshotLoader& load = {},
+                                                    const BlockConsumer& inspect = {});
 
 }  // namespace paxledger::storage

@@ -1,5 +1,7 @@
 #include "disk/upkeep/chores/compressor.hpp"
 
+#include <algorithm>
+
 #include "base/try.hpp"
 
 namespace paxledger::upkeep {
@@ -47,15 +49,68 @@ Task<> compress_one(Context& context, Pacer& pacer, const Compression& work) {
   co_return co_await context.run(Lane::compression, free_space);
 }
 
+// Compression is the largest part of what a node does for a message. So it waits while blocks
+// arrive fast, and for files that will soon be pruned. A lack of room ends both.
+class Timing {
+ public:
+  explicit Timing(const Context& context) : context_(context), measured_at_(context.host.now()) {}
+
+  // Returns the height above which files are worth compressing now, if any are.
+  std::optional<Height> worthwhile_above() {
+    constexpr std::uint64_t kBusyBytesPerTick = std::uint64_t{8} << 20;
+    if (!context_.situation.may_compress) return std::nullopt;
+    measure();
+    const std::uint64_t needed = context_.options.copy_reserve_bytes + context_.status.block_bytes;
+    if (context_.lacks_room() || context_.status.free_bytes < needed) return Height(0);
+    if (bytes_per_tick_ > kBusyBytesPerTick) return std::nullopt;
+    if (!context_.options.archive.empty()) return Height(0);
+    const bool is_held_by_pin = context_.situation.pin < context_.first_by_policy();
+    if (turns_over_soon() && !is_held_by_pin) return std::nullopt;
+    return below_kept_files();
+  }
+
+ private:
+  void measure() {
+    const Instant now = context_.host.now();
+    const auto ticks = static_cast<std::uint64_t>((now - measured_at_) / context_.options.tick);
+    if (ticks == 0) return;
+    const std::uint64_t appended = context_.blocks.appended_bytes();
+    bytes_per_tick_ = (appended - std::exchange(appended_bytes_, appended)) / ticks;
+    measured_at_ = now;
+  }
+
+  [[nodiscard]] bool turns_over_soon() const {
+    constexpr std::uint64_t kTicksSoon = 300;
+    const auto& bytes_max = context_.blocks.options().history.bytes_max;
+    return bytes_max && *bytes_max < kTicksSoon * bytes_per_tick_;
+  }
+
+  // Returns the height below the oldest file that is not due for pruning.
+  [[nodiscard]] Height below_kept_files() const {
+    Height below;
+    for (const auto& file : context_.blocks.extent().files) {
+      if (file.first <= context_.first_to_keep()) below = height_below(file.first);
+    }
+    return below;
+  }
+
+  const Context& context_;
+  Instant measured_at_;
+  std::uint64_t appended_bytes_ = 0;  // at that time
+  std::uint64_t bytes_per_tick_ = 0;
+};
+
 }  // namespace
 
 Task<> compress_block_files(Context& context) {
   constexpr int kTicksAfterFailure = 60;
   Height after;                // One file that fails does not hold up the later ones.
   std::optional<Pacer> pacer;  // One schedule covers all files of a backlog.
+  Timing timing(context);
   for (;;) {
+    const std::optional<Height> above = timing.worthwhile_above();
     const auto work =
-        context.situation.may_compress ? context.blocks.begin_compression(after) : std::nullopt;
+        above ? context.blocks.begin_compression(std::max(after, *above)) : std::nullopt;
     if (!work) {
       after = Height(0);
       pacer.reset();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/try.hpp"
+#include "core/kv/topics/keys.hpp"
 #include "disk/storage/blocks/block_file.hpp"
 #include "disk/storage/disk/height_files.hpp"
 
@@ -23,6 +24,17 @@ void FileChecks::add_problem(const std::string& file, const std::string& text) {
 }
 
 // --- blocks --------------------------------------------------------------------------------------
+
+Task<> FileChecks::begin_message_audit() {
+  if (!is_thorough_ || context_.directory.identity().version < kv::kRunsVersion) co_return {};
+  CO_ASSIGN_OR_RETURN(state, co_await context_.copy_state());
+  const storage::BlockPlace place = context_.blocks.place();
+  const auto begin = [&] {
+    audit_.emplace(context_.disk, place, state.tree);
+    return Result<void>();
+  };
+  co_return co_await context_.run(Lane::scrub, begin);
+}
 
 std::optional<storage::BlockStore::Extent> FileChecks::extent_of(Height height) const {
   const Extent all = context_.blocks.extent();
@@ -59,7 +71,10 @@ Task<storage::VerifyReport> FileChecks::verify_file(const Extent& file) {
       (void)pace_(done - std::min(done, paced));
       paced = done;
     };
-    return storage::verify_blocks(context_.disk, place, file, progress);
+    const auto inspect = [this](const ledger::Block& block) {
+      return audit_ ? audit_->check(block) : Result<void>();
+    };
+    return storage::verify_blocks(context_.disk, place, file, progress, inspect);
   };
   CO_ASSIGN_OR_RETURN(report, co_await context_.run(Lane::scrub, verify));
   if (report.intact() && expected && report.hash != *expected) {

@@ -4,6 +4,7 @@
 
 #include "disk/storage/recovery/verify.hpp"
 #include "disk/upkeep/context.hpp"
+#include "disk/upkeep/messages/message_audit.hpp"
 
 namespace paxledger::upkeep {
 
@@ -15,6 +16,8 @@ class FileChecks {
   // A thorough check also finds a segment that contradicts itself although its checksums are right.
   FileChecks(Context& context, Throttle pace, bool is_thorough);
 
+  // Lets a thorough check of the block files also check the messages. Call it first.
+  Task<> begin_message_audit();
   // Checks the block file of this height, and returns its first height; 0 if there is none.
   // Call it for the newest file first, because the chain is trusted from its head.
   Task<Height> check_block_file(Height height);
@@ -39,6 +42,7 @@ class FileChecks {
   Context& context_;
   Throttle pace_;
   bool is_thorough_;
+  std::optional<MessageAudit> audit_;
   storage::VerifyReport report_;
 };
 

@@ -1,6 +1,7 @@
 #include "disk/upkeep/chores/pruner.hpp"
 
 #include "base/try.hpp"
+#include "core/kv/topics/keys.hpp"
 #include "disk/storage/blocks/pruning.hpp"
 #include "disk/storage/disk/height_files.hpp"
 #include "disk/storage/recovery/quarantine.hpp"
@@ -70,6 +71,7 @@ Task<> Pruner::round() {
     CO_RETURN_IF_ERROR(pruned_.clear());
   }
   CO_ASSIGN_OR_RETURN(through, co_await trim_snapshots());
+  CO_RETURN_IF_ERROR(co_await learn_pin_of_snapshots());
 
   while (context_.is_changing_old_files) co_await context_.next_event();
   context_.is_changing_old_files = true;
@@ -101,6 +103,61 @@ Task<Height> Pruner::trim_snapshots() {
   co_return std::min(*unneeded, retention.majority);
 }
 
+// The snapshotter notes the pins of those that it writes. One that a start has found is read once,
+// and only by a node that may prune.
+Task<> Pruner::learn_pin_of_snapshots() {
+  const Situation& situation = context_.situation;
+  const std::optional<Height> height = context_.pins.unknown_snapshot();
+  const bool may_prune =
+      context_.blocks.options().history.prunes() ||
+      std::max(situation.mark.first, situation.urgent_first) > context_.blocks.first();
+  if (!height || !may_prune) co_return {};
+  if (context_.directory.identity().version < kv::kRunsVersion) {
+    context_.pins.note_snapshot(*height, height->next());
+    co_return {};
+  }
+  storage::SnapshotStore& snapshots = context_.snapshots;
+  const auto read = [&] {
+    auto pin = read_pin_of_snapshot(context_.disk, snapshots.path_of(*height), *height, pace());
+    if (!pin) (void)snapshots.check(*height);  // It gives a damaged one up.
+    return pin;
+  };
+  const auto pin = co_await context_.run(Lane::snapshots, read);
+  if (pin) {
+    context_.pins.note_snapshot(*height, *pin);
+    co_return {};
+  }
+  if (snapshots.heights().contains(*height)) co_return pin.error();
+  context_.error("found damage in " + snapshots.path_of(*height) + ": " + pin.error().message);
+  context_.snapshot_wanted_above = snapshots.newest();
+  if (*height > snapshots.newest())
+    context_.host.tell_replica(engine::SnapshotsChanged{snapshots.newest()});
+  co_return {};
+}
+
+// Lowers `through` below all pins. Freeing a full disk comes before the hold of a backup.
+Height Pruner::below_pins(Height through, Height unwanted_below) {
+  storage::BlockStore& blocks = context_.blocks;
+  const Situation& situation = context_.situation;
+  const int ticks = is_asked() ? Pins::kTicksHeldAgainstPrune : Pins::kTicksHeld;
+  const Height held =
+      context_.must_free_space() ? kHeightMax : context_.pins.held(context_.host.now(), ticks);
+  const Height present = std::min(through, height_below(std::min(situation.pin, held)));
+  const Height allowed = std::min(present, height_below(context_.pins.of_snapshots()));
+
+  // Without writes, no snapshot would ever follow a carry or a drop.
+  const HeightRange waiting{
+      blocks.first_after_pruning(allowed, situation.wall, unwanted_below),
+      height_below(blocks.first_after_pruning(present, situation.wall, unwanted_below))};
+  std::uint64_t bytes = 0;
+  for (const auto& file : blocks.extent().files)
+    bytes += waiting.contains(file.first) ? file.bytes : 0;
+  const bool is_worth_snapshots = bytes > (context_.lacks_room() ? 0 : 2 * situation.data_bytes);
+  context_.has_outdated_pins = is_worth_snapshots && !context_.pins.unknown_snapshot() &&
+                               situation.retention.in_use == Height(0);
+  return allowed;
+}
+
 Task<> Pruner::prune_blocks(Height through) {
   const Height before = context_.blocks.first();
   const auto given_up = give_up_blocks(through);
@@ -130,6 +187,7 @@ Result<void> Pruner::give_up_blocks(Height through) {
   // A scrub may have found a snapshot damaged since they were counted.
   const std::set<Height> snapshots = context_.snapshots.heights();
   through = snapshots.size() < 2 ? Height(0) : std::min(through, *std::next(snapshots.rbegin()));
+  through = below_pins(through, unwanted_below);
 
   Height wanted = blocks.first_after_pruning(through, situation.wall, unwanted_below);
   if (marked <= through.next()) wanted = std::max(wanted, marked);
@@ -137,10 +195,11 @@ Result<void> Pruner::give_up_blocks(Height through) {
 
   // Freeing space comes first. The next base has what is still current, and what peers have.
   const bool lacks_room = context_.must_free_space();
-  if (!lacks_room) {
-    through = std::min(through, context_.history.base_height());
+  if (!lacks_room) through = std::min(through, context_.history.base_height());
+  if (!lacks_room || situation.has_pin()) {
     const HeightRange going{blocks.first(), std::min(through, height_below(wanted))};
-    ASSIGN_OR_RETURN(needed, context_.leftovers.find_needed_file(going, context_.first_needed()));
+    const Height lowest = lacks_room ? situation.pin : context_.first_needed();
+    ASSIGN_OR_RETURN(needed, context_.leftovers.find_needed_file(going, lowest));
     if (needed) through = height_below(*needed);
   }
   assert_may_prune(context_, blocks.first_after_pruning(through, situation.wall, unwanted_below));

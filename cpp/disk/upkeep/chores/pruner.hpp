@@ -4,6 +4,7 @@
 // Blocks go only once two own snapshots and those of a majority cover them, and the base has their
 // values that the kept history still needs. A file also stays while its leftovers fill a hole in
 // the kept history. Only a full disk waits for neither the base nor that repair.
+// Nothing passes a pin (disk/upkeep/messages/pins.hpp), or gives up a leftover from there on.
 #pragma once
 
 #include "disk/upkeep/context.hpp"
@@ -20,7 +21,9 @@ class Pruner {
  private:
   Task<> round();
   Task<Height> trim_snapshots();
+  Task<> learn_pin_of_snapshots();
   Task<> prune_blocks(Height through);
+  Height below_pins(Height through, Height unwanted_below);
   Result<void> give_up_blocks(Height through);
   Result<bool> is_erased(const kv::PruneMark& mark) const;
   Task<> finish(const kv::PruneMark& mark);

@@ -103,6 +103,7 @@ Result<void> Scrubber::sleep(Duration time) {
 // Returns false if a scrub has made way for a request. A stamp that cannot be stored only costs
 // work after a restart, so those errors are ignored.
 Task<bool> Scrubber::check_all(FileChecks& checks, bool is_scrub) {
+  CO_RETURN_IF_ERROR(co_await checks.begin_message_audit());
   Height next = context_.blocks.height();
   if (is_scrub && position_.value()) next = std::min(next, Height(*position_.value()));
   for (;;) {
@@ -136,6 +137,12 @@ void Scrubber::add_holes(storage::VerifyReport& report) const {
       report.problems.push_back({is_blocks ? context_.paths.blocks() : context_.paths.history(), 0,
                                  is_blocks ? hole.first : Height(0), "the node lacks " + name});
     }
+  }
+  for (const KeptMessages::Loss& loss : context_.status.messages.losses) {
+    report.problems.push_back({context_.paths.blocks(), 0, Height(0),
+                               "no node has " + std::to_string(loss.count) +
+                                   " kept messages of the topic \"" + printable(loss.topic) +
+                                   "\""});
   }
 }
 

@@ -15,10 +15,11 @@ void Snapshotter::ask_if_needed() {
   const Height newest = context_.snapshots.newest();
   std::optional<Height>& wanted = context_.snapshot_wanted_above;
   if (wanted < newest) wanted.reset();
-  if (!is_for_prune && (!wanted || context_.situation.is_disk_full)) return;
+  const bool is_wanted = wanted || std::exchange(context_.has_outdated_pins, false);
+  if (!is_for_prune && (!is_wanted || context_.situation.is_disk_full)) return;
   const Duration rest = (is_for_prune ? 10 : 30) * context_.options.tick;
   if (failed_at_ && context_.host.now() - *failed_at_ < rest) return;
-  const Height above = is_for_prune ? std::max(asked_at, newest) : *wanted;
+  const Height above = is_for_prune ? std::max(asked_at, newest) : wanted.value_or(newest);
   context_.host.tell_replica(engine::SnapshotWanted{above});
 }
 
@@ -60,7 +61,9 @@ Task<> Snapshotter::run() {
     context_.info("begins " + name);
 
     const bool may_clean = !context_.situation.is_catching_up;
+    Height pin;
     const auto job = [&] {
+      pin = pin_of_snapshot(copy.tree, height);
       auto written = write(std::move(copy));
       // The quarantine may hold the large snapshot that this one replaces.
       if (written && may_clean)
@@ -72,6 +75,7 @@ Task<> Snapshotter::run() {
       const auto took = (context_.host.now() - began) / std::chrono::milliseconds(1);
       context_.info("wrote " + name + ": " + std::to_string(*bytes >> 10) + " KiB in " +
                     std::to_string(took) + " ms");
+      context_.pins.note_snapshot(height, pin);
       ++context_.status.counters.snapshots_written;
       context_.status.snapshot_error.clear();
       failed_at_.reset();

@@ -42,12 +42,18 @@ struct Holdings {
   std::uint64_t bytes_max = UINT64_MAX;
   std::uint64_t last_backup_us = 0;
   Height marked_first{0};  // kv::PruneMark::first of its state. Programs before 0.6.0 omit it.
+  // A node with kept messages tells the leader more (disk/upkeep/messages/carrier.hpp).
+  Height wanted_first{0};  // where its history would begin, if the pin holds that back
+  std::uint64_t room_bytes = UINT64_MAX;  // that its disk has for carries
+  Height asked_first{0};                  // as in Situation
 
   static auto fields(auto& self) {
     return std::tie(self.first_block, self.first_indexed, self.gaps, self.is_catching_up,
                     self.age_max_us, self.bytes_max, self.last_backup_us);
   }
-  static auto appended_fields(auto& self) { return std::tie(self.marked_first); }
+  static auto appended_fields(auto& self) {
+    return std::tie(self.marked_first, self.wanted_first, self.room_bytes, self.asked_first);
+  }
   bool operator==(const Holdings&) const = default;
 };
 

@@ -79,9 +79,8 @@ class BaseBuilder {
   // A copy of the state keeps alive what is overwritten meanwhile, so it must not get old.
   Task<> refresh_state() {
     if (state_ && context_.host.now() - state_time_ < context_.options.tick / 2) co_return {};
-    context_.host.want_state();
-    while (!context_.offered_state) co_await context_.next_event();
-    state_ = std::exchange(context_.offered_state, std::nullopt);
+    CO_ASSIGN_OR_RETURN(state, co_await context_.copy_state());
+    state_ = std::move(state);
     state_time_ = context_.host.now();
     co_return {};
   }

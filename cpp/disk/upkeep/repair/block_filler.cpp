@@ -146,7 +146,7 @@ class BlockFiller {
       CO_ASSIGN_OR_RETURN(lacking, co_await take_own());
       if (next_.height == before) CO_RETURN_IF_ERROR(co_await fetch(lacking));
       if (next_.height == before) break;
-      const Duration pause = context_.repair_pause(began);
+      const Duration pause = pause_after_step(context_, need_, began);
       if (pause > Duration(0)) co_await context_.rest(Lane::repair, pause);
     }
     co_return {};

@@ -83,14 +83,20 @@ void release_unneeded(Context& context) {
 
 // The pruner deletes the files below the first block. But one that the node should keep may have
 // been put back by an operator, and be the last copy. Only a lack of room overrules that.
-// With an archive, the pruner moves such a file there, so nothing is lost.
+// With an archive, the pruner moves such a file there, so nothing is lost. A file that may have
+// kept messages stays in any case.
 Result<void> detach_stray_files(Context& context) {
   const bool is_tight = context.host.free_bytes() < context.options.reserve_bytes;
-  if (is_tight || !context.options.archive.empty()) return {};
+  const bool keeps_history = !is_tight && context.options.archive.empty();
+  if (!keeps_history && context.situation.pin >= context.blocks.first()) return {};
   const storage::BlockPlace place = context.blocks.place();
   ASSIGN_OR_RETURN(firsts, storage::list_block_files(context.disk, place.directory));
   for (const Height first : firsts) {
-    if (first < context.first_to_keep() || first >= context.blocks.first()) continue;
+    if (first >= context.blocks.first()) break;
+    const auto next = std::ranges::upper_bound(firsts, first);
+    const Height end = std::min(next == firsts.end() ? kHeightMax : *next, context.blocks.first());
+    const bool is_kept = keeps_history && first >= context.first_to_keep();
+    if (!is_kept && !context.is_pinned({first, height_below(end)})) continue;
     const std::string name = storage::block_file_name(first);
     RETURN_IF_ERROR(context.disk.make_directories(place.detached()));
     RETURN_IF_ERROR(context.disk.sync_directory(context.paths.root));

@@ -71,7 +71,8 @@ class NeedFinder {
       const Height lowest = damage.is_flawed ? context_.situation.mark.first : first_to_keep_;
       add(Part::blocks, Cause::damage, heights.from(lowest), damage);
     }
-    Height lowest = lowest_of_peers(&Holdings::first_block);
+    // Kept messages are missing even if no peer has them.
+    Height lowest = std::min(lowest_of_peers(&Holdings::first_block), context_.situation.pin);
     for (const auto& entry : context_.detached.entries())
       lowest = std::min(lowest, entry.file.first);
     uncopied_ = {std::max(lowest, first_to_keep_), height_below(context_.blocks.first())};
@@ -173,6 +174,11 @@ class NeedFinder {
 
 std::vector<Need> find_needs(const Context& context, const Peers& peers) {
   return NeedFinder(context, peers).find();
+}
+
+Duration pause_after_step(const Context& context, const Need& need, Instant began) {
+  const bool is_for_messages = need.part == Hole::Part::blocks && context.is_pinned(need.heights);
+  return is_for_messages ? Duration(0) : context.repair_pause(began);
 }
 
 bool can_derive(const Context& context, Height last) {

@@ -34,6 +34,10 @@ enum class Outcome : std::uint8_t { progress, waiting, lost };
 // Returns them in the order of the work: blocks, index, base, and the newest of each first.
 [[nodiscard]] std::vector<Need> find_needs(const Context& context, const Peers& peers);
 
+// Returns how long the repair rests after a step for this need. Kept messages are data, like keys,
+// so their copy does not rest for clients.
+[[nodiscard]] Duration pause_after_step(const Context& context, const Need& need, Instant began);
+
 // Whether the node has all blocks from the first one through `last`, as far as it knows.
 [[nodiscard]] bool can_derive(const Context& context, Height last);
 

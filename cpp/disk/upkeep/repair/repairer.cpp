@@ -54,7 +54,7 @@ Task<> Repairer::run() {
     const bool lacks_room = !outcome && outcome.error().code == ErrorCode::disk_full;
     if (need->cause == Need::Cause::damage && (is_progress || lacks_room))
       limit_quarantine(lacks_room);
-    const Duration pause = context_.repair_pause(began);
+    const Duration pause = pause_after_step(context_, *need, began);
     co_await context_.rest(Lane::repair, pause);
   }
 }

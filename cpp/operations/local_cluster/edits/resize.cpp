@@ -192,7 +192,7 @@ Result<void> Resize::retire(const std::vector<NodeId>& nodes) {
 Result<bool> Resize::retire_spare(std::vector<NodeId> nodes) {
   const client::NodeStatus status = probe_.newest_status();
   std::erase_if(nodes, [&](NodeId node) {
-    return !has_node(leaving(), node) || !status.is_ready() || status.has_voter(node.value());
+    return !has_node(leaving(), node) || !status.is_serving() || status.has_voter(node.value());
   });
   if (nodes.empty()) return false;
   RETURN_IF_ERROR(retire(nodes));

@@ -4,6 +4,7 @@
 
 #include "operations/health/advice.hpp"
 #include "operations/health/health.hpp"
+#include "operations/health/upkeep_health.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -35,12 +36,17 @@ std::string why_needed(const std::vector<NodeId>& leaving,
   const health::Health health = health::assess(reports);
   if (health.voters.empty()) return "no node answers";
   std::vector<std::uint32_t> staying = health.voters;
-  for (const NodeId node : leaving) std::erase(staying, node.value());
+  std::vector<std::uint32_t> going;
+  for (const NodeId node : leaving) {
+    std::erase(staying, node.value());
+    going.push_back(node.value());
+  }
   if (staying.empty()) return "no node of the file votes; see `paxledger member add`";
   std::vector<std::uint32_t> unfit = staying;
   for (const std::uint32_t node : health.working) std::erase(unfit, node);
   if (!unfit.empty())
     return "the voters that stay must be healthy, unlike " + health::node_list(unfit);
+  if (const auto warning = health::missing_messages_warning(reports, going)) return *warning;
   const bool is_history_kept = std::ranges::any_of(reports, [&](const health::NodeReport& report) {
     return report.is_reachable && std::ranges::count(staying, report.node) > 0 &&
            has_all_history(report);

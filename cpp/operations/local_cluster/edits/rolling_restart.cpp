@@ -8,6 +8,7 @@
 #include "base/try.hpp"
 #include "disk/storage/directory.hpp"
 #include "operations/health/health.hpp"
+#include "operations/health/upkeep_health.hpp"
 #include "operations/local_cluster/edits/restart_plan.hpp"
 
 namespace paxledger::local_cluster {
@@ -54,6 +55,8 @@ Result<void> check_survives_restart(const config::Configuration& configuration,
 
 Result<void> RollingRestart::run(const std::vector<NodeId>& nodes) {
   left_ = nodes;
+  if (const auto warning = health::missing_messages_warning(reports_))
+    context_.tell("warning: " + *warning + ", and continues after the restart");
   auto early = restart_unhealthy();
   if (!early) {
     if (is_interrupt(early.error()) || early.error().code == ErrorCode::configuration) return early;

@@ -55,7 +55,7 @@ client::NodeStatus NodeProbe::newest_status() const {
   const auto client = connect();
   if (!client) return newest;
   const auto rank = [](const client::NodeStatus& status) {
-    return std::pair(status.is_ready(), status.epoch);
+    return std::pair(status.is_serving(), status.epoch);
   };
   for (const NodeId node : configuration().nodes_here()) {
     if (processes_.state_of(node) != ProcessState::running) continue;
@@ -97,7 +97,7 @@ bool NodeProbe::is_spare(client::Client& client, NodeId node) const {
     if (other == node) continue;
     const auto answer = context_.await(client.admin("status", {}, call_to(other)));
     const auto status = client::NodeStatus::parse(answer.value.view());
-    if (status.is_ready()) return !status.has_voter(node.value());
+    if (status.is_serving()) return !status.has_voter(node.value());
   }
   return false;
 }

@@ -157,6 +157,8 @@ void Node::serve(net::ConnectionId connection, std::string_view key,
     move_lead(connection, request);
   } else if (request.action == "prune") {
     prune_urgently(connection, request);
+  } else if (request.action == "carry") {
+    carry_for_prune(connection, request);
   } else if (request.action == "backup") {
     note_backup(connection, request);
   } else if (request.action == "dismiss") {
@@ -170,15 +172,17 @@ void Node::serve(net::ConnectionId connection, std::string_view key,
         Error{ErrorCode::bad_request,
               "unknown action \"" + printable(request.action) +
                   "\", expected status, queue, settings, trace, verify, history, fault, "
-                  "faults, voters, lead, prune, prove, backup, dismiss, upgrade, leader or pulse"});
+                  "faults, voters, lead, prune, carry, prove, backup, dismiss, upgrade, leader or "
+                  "pulse"});
   }
 }
 
 void Node::answer_status(net::ConnectionId connection, std::string_view key, std::uint64_t id) {
   Report status = report();
-  // The names of old clients have those of topics and users, which other users must not see.
+  // Old clients and lost messages name topics and users, which other users must not see.
   const auto user = find_user(key, configuration_, replica_->applied().store(), cluster_time());
   status.names_old_clients = !configuration_.has_keys() || (user && user->role == kv::Role::admin);
+  if (!status.names_old_clients) status.upkeep.messages.losses.clear();
   answer_json(connection, id, status_json(status));
 }
 

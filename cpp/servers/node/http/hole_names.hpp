@@ -1,4 +1,5 @@
-// The words for the parts and states of holes in /status and /metrics.
+// The words for the parts and states of holes, and for the state of the kept messages, in /status
+// and /metrics.
 #pragma once
 
 #include <string_view>
@@ -31,6 +32,23 @@ namespace paxledger::node {
       break;
   }
   return "unconfirmed";
+}
+
+[[nodiscard]] constexpr std::string_view kept_messages_state_name(
+    upkeep::KeptMessages::State state) {
+  switch (state) {
+    case upkeep::KeptMessages::State::unknown:
+      return "unknown";
+    case upkeep::KeptMessages::State::complete:
+      return "complete";
+    case upkeep::KeptMessages::State::copying:
+      return "copying";
+    case upkeep::KeptMessages::State::waiting:
+      return "waiting";
+    case upkeep::KeptMessages::State::lost:
+      break;
+  }
+  return "lost";
 }
 
 }  // namespace paxledger::node

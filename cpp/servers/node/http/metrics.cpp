@@ -286,10 +286,24 @@ void write_copies(MetricsText& text, const upkeep::Status& status) {
                status.counters.bytes_fetched);
 }
 
+void write_kept_messages(MetricsText& text, const upkeep::Status& status) {
+  using State = upkeep::KeptMessages::State;
+  const upkeep::KeptMessages& messages = status.messages;
+  text.gauge("kept_messages_missing", "1 if the node lacks kept messages that a peer may have.",
+             messages.state == State::copying || messages.state == State::waiting);
+  text.gauge("kept_messages_lost", "Kept messages that no node has any more.", messages.lost_count);
+  text.begin_gauge("topic_lost_messages", "Kept messages of a topic that no node has any more.");
+  for (const upkeep::KeptMessages::Loss& loss : messages.losses)
+    text.sample({name_label("topic", loss.topic)}, loss.count);
+  text.counter("carried_bytes_total", "Bytes of kept messages that it has moved as the leader.",
+               status.counters.bytes_carried);
+}
+
 void write_chores(MetricsText& text, const upkeep::Status& status) {
   text.begin_gauge("upkeep_failing", "1 if the last attempt at this work failed.");
   text.sample({{"work", "snapshot"}}, !status.snapshot_error.empty());
   text.sample({{"work", "pruning"}}, !status.pruning_error.empty());
+  text.sample({{"work", "carry"}}, !status.messages.carry_obstacle.empty());
   text.sample({{"work", "repair"}}, !status.repair_error.empty());
   text.sample({{"work", "scrub"}}, !status.scrub_error.empty());
   text.gauge("scrub_interval_seconds", "Time between two scrubs; 0 if the scrub is off.",
@@ -358,6 +372,7 @@ std::string metrics_text(const Report& report) {
   write_traffic(text, report);
   write_storage(text, report);
   write_copies(text, report.upkeep);
+  write_kept_messages(text, report.upkeep);
   write_chores(text, report.upkeep);
   if (report.mirror) write_mirror(text, *report.mirror);
   if (report.mirror_disk) {

@@ -118,9 +118,29 @@ Json scrub_json(const upkeep::Status& status) {
   return json;
 }
 
+Json kept_messages_json(const upkeep::Status& status) {
+  const upkeep::KeptMessages& messages = status.messages;
+  Json json;
+  json["state"] = kept_messages_state_name(messages.state);
+  json["pin"] = messages.pin ? Json(messages.pin->value()) : Json(nullptr);
+  json["lost"] = messages.lost_count;
+  json["losses"] = Json::array();
+  for (const upkeep::KeptMessages::Loss& loss : messages.losses) {
+    json["losses"].push_back({{"topic", loss.topic},
+                              {"count", loss.count},
+                              {"first", loss.first.value()},
+                              {"last", loss.last.value()}});
+  }
+  json["cleanups"] = status.counters.cleanups;
+  json["carried_bytes"] = status.counters.bytes_carried;
+  json["carry_obstacle"] = messages.carry_obstacle;
+  return json;
+}
+
 void add_upkeep(Json& json, const upkeep::Status& status) {
   json["holes"] = Json::array();
   for (const upkeep::Hole& hole : status.holes) json["holes"].push_back(hole_json(hole));
+  json["kept_messages"] = kept_messages_json(status);
   json["history_copies"] = number_json(status.copies);
   json["history_since"] = time_json(status.since);
   json["copied_percent"] = number_json(status.copied_percent);
@@ -216,10 +236,7 @@ bool is_without_data(const engine::Status& status) {
   });
 }
 
-}  // namespace
-
-std::optional<std::string> not_ready_because(const Report& report) {
-  const engine::Status& status = report.status;
+std::optional<std::string> not_serving_because(const engine::Status& status) {
   if (status.repairing) return "repairing: " + status.repair_reason;
   if (is_without_data(status)) return "no data: the link to the leader loses large packets";
   for (const engine::PeerStatus& peer : status.peers) {
@@ -237,6 +254,20 @@ std::optional<std::string> not_ready_because(const Report& report) {
   const bool hears_majority = 2 * (heard + 1) > std::ssize(status.peers) + 1;
   return hears_majority ? "no quorum: a majority is heard, but too few of these nodes vote"
                         : "no quorum: a majority is not heard";
+}
+
+}  // namespace
+
+// A node without all kept messages serves. But whoever replaces or restarts the nodes in turn waits
+// for readiness, and must not take the next copy away.
+std::optional<std::string> not_ready_because(const Report& report) {
+  using State = upkeep::KeptMessages::State;
+  if (auto reason = not_serving_because(report.status)) return reason;
+  if (!report.keeps_messages || report.directory_deleted) return std::nullopt;
+  const State state = report.upkeep.messages.state;
+  if (state == State::unknown) return "starting: checks whether it has all kept messages";
+  if (state == State::copying) return "copying: lacks blocks with kept messages";
+  return std::nullopt;
 }
 
 std::string status_json(const Report& report) {
@@ -260,6 +291,7 @@ std::string status_json(const Report& report) {
   const auto reason = not_ready_because(report);
   json["ready"] = !reason.has_value();
   json["not_ready_reason"] = reason.value_or("");
+  json["serving"] = !not_serving_because(status).has_value();
   json["hears_quorum"] = status.hears_quorum;
   json["oldest_proposal_ms"] = milliseconds_in(status.oldest_proposal_age);
   json["writes_stalled"] = status.is_stalled;

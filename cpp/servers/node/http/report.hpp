@@ -61,6 +61,7 @@ struct Report {
   bool names_old_clients = false;  // The reader of the report may see them.
   bool derives_history = false;
   bool directory_deleted = false;  // `status.disk_full` is then set too
+  bool keeps_messages = false;     // in its present state, which the upkeep may not have seen yet
   upkeep::Status upkeep;
   std::optional<MirrorReport> mirror;
   std::optional<DiskLimit> mirror_disk;  // also before the first copy
@@ -90,7 +91,8 @@ struct Report {
   Resources resources;
 };
 
-// Says why this node does not serve. Returns nothing if it does.
+// Says why this node does not serve, or does not count as a copy of the kept messages yet. Returns
+// nothing if it is ready.
 [[nodiscard]] std::optional<std::string> not_ready_because(const Report& report);
 
 // Returns the JSON text of `status` and /status (docs/reference/http.md).

@@ -68,7 +68,8 @@ bool Node::answer_without_files(net::ConnectionId connection, const wire::AdminR
     answer_json(connection, request.id, verify_json(found, {}));
   } else if (request.action == "backup") {
     answer_json(connection, request.id, "{}");
-  } else if (request.action == "prune" || request.action == "history") {
+  } else if (request.action == "prune" || request.action == "carry" ||
+             request.action == "history") {
     service_->refuse(connection, request.id, {ErrorCode::bad_request, std::string(kDeletedAdvice)});
   } else {
     return false;

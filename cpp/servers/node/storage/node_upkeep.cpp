@@ -9,13 +9,26 @@
 #include "servers/node/node.hpp"
 
 namespace paxledger::node {
+namespace {
+
+Result<Height> height_argument_of(const wire::AdminRequest& request) {
+  const std::string_view text = request.argument;
+  std::uint64_t height = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), height);
+  if (error == std::errc{} && end == text.data() + text.size()) return Height(height);
+  return Error{ErrorCode::bad_request, "the argument of " + request.action + " is a height"};
+}
+
+}  // namespace
 
 void Node::tick_upkeep() {
   if (is_deleted_) return announce_no_holdings();
   if (!upkeep_link_.ticks.is_look_due(now_)) return;
 
-  auto situation = upkeep::Situation::of(*replica_, now_, os::wall_now());
+  auto situation = upkeep::Situation::without_pin(*replica_, now_, os::wall_now());
   if (!upkeep_link_.ticks.take_tick(situation, now_)) return;
+  situation.find_pin(*replica_);
+  if (now_ < upkeep_link_.asked_until) situation.asked_first = upkeep_link_.asked_first;
   if (!room_.reported.full) room_.urgent_first = Height(0);
   situation.urgent_first = room_.urgent_first;
   // During a restore, its user would wait for that work.
@@ -41,22 +54,32 @@ void Node::follow_growth(const kv::PruneMark& mark) {
 
 // Prunes without a logged command. That is allowed only on a full disk, which cannot log one.
 void Node::prune_urgently(net::ConnectionId connection, const wire::AdminRequest& request) {
-  const std::string_view text = request.argument;
-  std::uint64_t first = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), first);
-  if (error != std::errc{} || end != text.data() + text.size()) {
-    return service_->refuse(connection, request.id,
-                            {ErrorCode::bad_request, "the argument of prune is a height"});
-  }
+  const Result<Height> first = height_argument_of(request);
+  if (!first) return service_->refuse(connection, request.id, first.error());
   if (!room_.reported.full) {
     return service_->refuse(
         connection, request.id,
         {ErrorCode::compare_failed, "the disk has room: log the command prune"});
   }
-  if (std::exchange(room_.urgent_first, Height(first)) != Height(first)) {
-    logging::warn("was told to free its full disk by pruning the blocks below {}", first);
+  if (std::exchange(room_.urgent_first, *first) != *first) {
+    logging::warn("was told to free its full disk by pruning the blocks below {}", first->value());
   }
   answer_json(connection, request.id, "{}");
+}
+
+// The wish reaches the leader through the upkeep. It ends by itself if `prune` is interrupted.
+void Node::carry_for_prune(net::ConnectionId connection, const wire::AdminRequest& request) {
+  constexpr std::chrono::seconds kWishLifetime{5};
+  const Result<Height> first = height_argument_of(request);
+  if (!first) return service_->refuse(connection, request.id, first.error());
+  const Height next = height().next();
+  const Height pin = replica_->applied().store().runs().pin().value_or(next);
+  if (pin < *first && *first <= next) {
+    if (std::exchange(upkeep_link_.asked_first, *first) != *first)
+      upkeep_link_.ticks.set_next_tick(now_);
+    upkeep_link_.asked_until = now_ + kWishLifetime;
+  }
+  answer_json(connection, request.id, pin >= *first ? R"({"done":true})" : R"({"done":false})");
 }
 
 void Node::note_backup(net::ConnectionId connection, const wire::AdminRequest& request) {

@@ -84,8 +84,8 @@ void UpkeepHost::receive(NodeId from, paxos::UpkeepMessage message) {
 }
 
 void UpkeepHost::offer_state(const kv::StateMachine& state) {
-  in_block_thread([this, copy = history::State{state.tree(), state.revision()}]() mutable {
-    upkeep_->offer_state(std::move(copy));
+  in_block_thread([this, copy = history::State{state.tree(), state.revision()}] {
+    upkeep_->offer_state(copy);
   });
 }
 

@@ -48,6 +48,8 @@ struct UpkeepLink {
   UpkeepTicks ticks;
   bool wants_state = false;   // The upkeep waits for a copy of the state.
   bool notes_backup = false;  // The event loop waits for a BackupNoted.
+  Height asked_first;         // An operator is about to prune the blocks below it.
+  Instant asked_until;        // when that wish ends, unless it is repeated
   // Why the snapshot of a peer could not be stored, until the node gets further.
   std::string receive_error;
 };

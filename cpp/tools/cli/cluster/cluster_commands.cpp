@@ -83,7 +83,7 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
                      {"pid", process.pid},
                      {"client", entry->client.tcp()},
                      {"http", entry->http.http()}});
-    if (status.is_ready()) {
+    if (status.is_serving()) {
       nodes.back()["votes"] = status.has_voter(process.node.value());
       if (!status.has_voter(process.node.value())) spare.push_back(process.node);
     }

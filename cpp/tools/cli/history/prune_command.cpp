@@ -1,7 +1,8 @@
 // prune: has every node give up the history before a moment, and waits for that.
 //
 //  1. find_horizon() turns the moment into the first block to keep.
-//  2. log_prune() logs the command. Nodes with full disks are told directly, to make room for it.
+//  2. log_prune() has the kept messages moved out of the earlier blocks, and logs the command.
+//     Nodes with full disks are told directly, to make room for that.
 //  3. Each node prunes by itself. await_nodes() follows them, and the report names the stragglers.
 #include <fmt/format.h>
 
@@ -22,6 +23,7 @@
 #include "tools/cli/history/longest_chain.hpp"
 #include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
+#include "tools/cli/history/prune_carry.hpp"
 #include "tools/cli/history/pruning_watch.hpp"
 
 namespace paxledger::cli {
@@ -143,14 +145,32 @@ kv::Prune prune_command_for(const Horizon& horizon, const std::vector<NodeReport
   return command;
 }
 
-Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon, PruningWatch& watch,
-                                Clock::time_point until) {
+struct LoggedPrune {
+  kv::PruneMark mark;
+  std::string remainder;  // which blocks stay because of kept messages, and why; empty if none do
+};
+
+// The user may have taken some time to confirm `now`.
+Height first_to_keep(const Horizon& horizon, const std::vector<NodeReport>& nodes) {
+  Height first = horizon.first;
+  for (const NodeReport& node : nodes) {
+    if (horizon.is_now && node.is_serving()) first = std::max(first, Height(node.height).next());
+  }
+  return first;
+}
+
+Result<LoggedPrune> log_prune(Connection& connection, const Horizon& horizon, PruningWatch& watch,
+                              Clock::time_point until) {
+  const Height first = first_to_keep(horizon, node_status(connection));
+  std::string obstacle;
   for (;;) {
     const std::vector<NodeReport> nodes = node_status(connection);
     RETURN_IF_ERROR(free_full_disks(connection, nodes, horizon.first));
     if (health::full_disks_stop_writes(nodes) && Clock::now() < until) {
       RETURN_IF_ERROR(check_can_make_room(connection, nodes, watch));
     } else {
+      ASSIGN_OR_RETURN(met, carry_kept_messages(connection, first, until));
+      obstacle = std::move(met);
       const kv::Prune command = prune_command_for(horizon, nodes);
       const client::Outcome logged = connection.client->execute(command).get();
       if (logged.ok()) break;
@@ -163,7 +183,14 @@ Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon, 
   }
   const client::Outcome mark = connection.client->get(kv::kPruneKey).get();
   if (!mark.ok()) return mark.error();
-  return kv::PruneMark::parse(mark.value.view());
+  LoggedPrune logged{kv::PruneMark::parse(mark.value.view()), {}};
+  if (logged.mark.first < first) {
+    logged.remainder = fmt::format(
+        "the blocks {} to {} stay, because the leader has not moved all kept messages out of "
+        "them{}. See `paxledger status`, and prune again",
+        logged.mark.first.value(), first.value() - 1, obstacle.empty() ? "" : ": " + obstacle);
+  }
+  return logged;
 }
 
 bool has_pruned(const NodeReport& node, const kv::PruneMark& mark) {
@@ -209,10 +236,12 @@ std::string why_not_pruned(const NodeReport& node, const std::string& obstacle,
 
 // Says which nodes are done, and where the old values may still be.
 ExitCode report_pruning(const CommonOptions& options, const Connection& connection,
-                        const PruningState& pruning, const kv::PruneMark& mark,
+                        const PruningState& pruning, const LoggedPrune& logged,
                         bool is_mirror_behind) {
   const auto& [nodes, obstacles] = pruning;
+  const kv::PruneMark& mark = logged.mark;
   std::map<std::string, std::string> states;
+  if (!logged.remainder.empty()) states["kept messages"] = logged.remainder;
   if (is_mirror_behind) {
     states["the mirror"] =
         "behind etcd, so values that etcd has replaced may stay or still arrive; prune again once "
@@ -274,7 +303,8 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
     return print(options, {{"ok", true}, {"first_block", nullptr}}, "nothing is as old as that");
   }
   const std::string summary = fmt::format(
-      "{} goes for good: no earlier moment can be read or restored. Present values stay.",
+      "{} goes for good: no earlier moment can be read or restored. Present values stay. "
+      "So do the messages that topics keep, except for finished ones under the default retention.",
       horizon.is_now ? "All history"
                      : fmt::format("The history before block {}", horizon.first.value()));
   if (horizon.end && !options.json() && !arguments.yes) {
@@ -298,9 +328,9 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
       Clock::now() + (options.timeout == Duration::zero() ? kWaitMax : options.timeout);
   const bool is_mirror_behind = horizon.is_now && !await_current_mirror(*connection.client);
   PruningWatch watch;
-  ASSIGN_OR_RETURN(mark, log_prune(connection, horizon, watch, until));
-  return report_pruning(options, connection, await_nodes(connection, mark, watch, until), mark,
-                        is_mirror_behind);
+  ASSIGN_OR_RETURN(logged, log_prune(connection, horizon, watch, until));
+  return report_pruning(options, connection, await_nodes(connection, logged.mark, watch, until),
+                        logged, is_mirror_behind);
 }
 
 }  // namespace

@@ -201,15 +201,19 @@ struct LeavingNode {
 
 std::optional<std::string> ask_for_last_copy(Connection& connection, std::uint32_t node) {
   health::NodeReports reports;
+  std::vector<health::NodeReport> list;
   for (const auto& answer : connection.ask("status", *connection.select(std::nullopt))) {
     if (!answer.ok()) continue;
     const health::NodeReport report{status_in(answer), /*is_reachable=*/true};
     reports[report.node] = report;
+    list.push_back(report);
   }
-  return health::last_copy_warning(reports, node);
+  if (auto warning = health::last_copy_warning(reports, node)) return warning;
+  return health::missing_messages_warning(list, {node});
 }
 
-// Refuses if history may leave the cluster with the node, unless the user confirms that.
+// Refuses if history may leave the cluster with the node, or if another node still needs kept
+// messages, unless the user confirms that.
 Result<void> check_last_copy(Connection& connection, const LeavingNode& leaving) {
   // A node that has just started needs a moment to learn what its peers hold.
   const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(5);
@@ -220,7 +224,8 @@ Result<void> check_last_copy(Connection& connection, const LeavingNode& leaving)
   }
   if (!warning) return {};
   const std::string advice =
-      "To keep the history, let all nodes run until `paxledger status` shows 2 copies.";
+      "To keep the history and all messages, let all nodes run until `paxledger status` shows 2 "
+      "copies, and that all nodes are ready.";
   const bool is_attended = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1;
   if (!leaving.is_confirmed && !is_attended) {
     return Error{ErrorCode::bad_request,
@@ -366,8 +371,9 @@ void add_member_commands(CommandLine& line) {
   removing.example("Shrink the cluster", "paxledger member remove 3");
   for (Command* const each : {&replacing, &removing}) {
     each->option("node", leaving->id, "Its id").required();
-    each->option("-y,--yes", leaving->is_confirmed,
-                 "Go on even if it has the last copy of some history");
+    each->option(
+        "-y,--yes", leaving->is_confirmed,
+        "Go on even if it has the last copy of some history, or another node lacks messages");
   }
 
   add_move_command(line);

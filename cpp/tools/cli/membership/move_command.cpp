@@ -73,7 +73,7 @@ struct Census {
       if (!answer.ok()) continue;
       const client::NodeStatus status = status_in(answer);
       answering.insert(status.node);
-      if (!status.is_ready()) continue;
+      if (!status.is_serving()) continue;
       voters = local_cluster::Voters(status.voters.begin(), status.voters.end());
       heard.insert(status.node);
       for (const client::PeerView& peer : status.peers) {
