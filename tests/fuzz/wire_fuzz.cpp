@@ -60,6 +60,9 @@ Seeds request_seeds() {
       wire::LeasesRequest{.query = {.keys_from = "a"}},
       wire::DiffRequest{
           .query = {.range = range, .since = {Revision(1)}, .user = "u", .from = place}},
+      wire::MessagesRequest{.query = {.topic = "t",
+                                      .kept_through = Revision(9),
+                                      .only = {{Revision(2), Revision(4)}}}},
       wire::TopicsRequest{.query = {"t", "t"}}};
   invariant(requests.size() == std::variant_size_v<wire::ClientRequest>, "each kind has a seed");
   Seeds seeds;
@@ -102,8 +105,9 @@ bool fuzz_reply_values(std::string_view input) {
   const bool is_watch = kv::decode_changes(input).ok();
   const bool is_leases = kv::decode_lease_page(input).ok();
   const bool is_topics = kv::decode_topic_page(input, true).ok();
+  const bool is_messages = kv::decode_message_page(input).ok();
   (void)kv::Refusal::parse(input);
-  return is_diff || is_watch || is_leases || is_topics;
+  return is_diff || is_watch || is_leases || is_topics || is_messages;
 }
 
 Seeds reply_value_seeds() {
@@ -114,8 +118,12 @@ Seeds reply_value_seeds() {
   std::string rows;
   kv::append_row(rows,
                  {kv::Difference::Before{bytes}, {bytes, bytes, Revision(2), Revision(1), 2}});
+  kv::MessagePageWriter messages;
+  const kv::StoredMessage message{.value = "value"};
+  messages.add("t", {Revision(1), 1}, {&message, 1});
   return {
-      changes, kv::encode_diff_page({Revision(1), Revision(2), kv::PastPlace(), SharedBytes(rows)}),
+      changes, std::string(messages.finish({Revision(2)}).view()),
+      kv::encode_diff_page({Revision(1), Revision(2), kv::PastPlace(), SharedBytes(rows)}),
       kv::encode_lease_page({{{.id = LeaseId(1), .owner = "u", .key_count = 1, .keys = {"k"}}}}),
       kv::encode_topic_page({.topics = {{.name = "t", .groups = {{.name = "g"}}}}}, true)};
 }

@@ -351,18 +351,22 @@ def test_a_prune_overtakes_only_a_subscriber_that_has_missed_something(one):
 
 
 @pytest.mark.long
-def test_after_a_restore_a_subscriber_is_told_and_a_request_still_gets_its_reply(one, start):
+def test_after_a_restore_a_subscriber_continues_and_a_request_still_gets_its_reply(one, start):
     shell(one.root, "seq 3 | paxledger publish t --lines")
     assert lines(one, "paxledger subscribe t --subscriber s --limit 1") == ["1"]
+    shell(one.root, "paxledger topic short --add-subscriber s --keep 1")
+    shell(one.root, "for n in 1 2; do paxledger publish short $n; done")
     request = one.json("publish", "r", "x")["revision"]
     one.json("backup", one.root / "copy")
     one.stop()
     one.node(1).wipe()
     one.json("restore", one.root / "copy")
 
-    assert subscriber(one, "t")["pruning"] == "overtaken"
+    assert subscriber(one, "t")["pruning"] == "safe"
+    assert subscriber(one, "short")["pruning"] == "overtaken"
+    shell(one.root, "paxledger subscribe short --subscriber s", REFUSED)
     read = f"paxledger subscribe t --timeout {scaled(1)}s"
-    shell(one.root, f"{read} --subscriber s", REFUSED)
+    assert lines(one, f"{read} --subscriber s --limit 2") == ["2", "3"]
     shell(one.root, f"{read} --since 0", REFUSED)
     assert lines(one, f"{read} --since all --limit 3") == ["1", "2", "3"]
     one.json("topic", "t", "--rewind-subscriber", "s")

@@ -57,7 +57,7 @@ def test_a_reader_fails_at_lost_history_until_a_decision(make_cluster, tmp_path,
         with (
             scans.subscribe(subscriber="archive") as archive,
             scans.subscribe(since=before) as replay,
-            db.watch("scans#topic/message/", after=before) as watch,
+            db.watch("scans#topic/published", after=before) as watch,
         ):
             received = [[], [], []]
             readers = zip([archive, replay, watch], received, strict=True)

@@ -3,37 +3,23 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from client_fixtures import finish_script
 from coordination_fixtures import (
     SHORT,
-    SNAPSHOTS,
     SOON,
     as_user,
     connect,
     program,
     with_async,
-    write_until,
 )
+from reader_fixtures import publish_singly, take, values
 
 import paxledger
 from waiting import wait_until
-
-
-def take(subscription, count):
-    return [subscription.next(SOON) for _ in range(count)]
-
-
-def publish_singly(topic, messages):
-    """The retention deletes nothing of a batch at once, so each message gets a command."""
-    for each in messages:
-        topic.publish(each)
-
-
-def values(subscription, count):
-    return [each.value for each in take(subscription, count)]
 
 
 @pytest.mark.quick
@@ -47,18 +33,50 @@ def test_a_replay_reaches_beyond_the_retention(db):
     assert values(scans.subscribe(), 2) == [4, 5]
 
 
-def test_kept_messages_come_once_across_pages_among_other_keys_and_changes(db):
-    scans = db.topic("paged", codec="json")
-    first = scans.publish(0)
-    scans.publish_many(range(1, 2500))
-    # These keys sort between the first two messages, and fill a whole page.
-    db.put_many({f"paged#topic/message/{first:020}/{each}": "no message" for each in range(2100)})
+def test_kept_messages_come_once_across_pages_although_the_retention_drops_them(db):
+    scans = db.topic("paged")
+    messages = [b"%05d" % each + bytes(2000) for each in range(2501)]
+    for first in range(0, 2500, 250):
+        scans.publish_many(messages[first : first + 250])
     with scans.subscribe() as reader:
-        assert values(reader, 1) == [0]
-        scans.retain(count=1)  # The later pages are now in the past.
-        scans.publish(2500)
-        assert values(reader, 2500) == list(range(1, 2501))
+        assert values(reader, 1) == messages[:1]
+        scans.retain(count=1)  # The later pages are now in the history.
+        scans.publish(messages[-1])
+        assert values(reader, 2500) == messages[1:]
         assert reader.next(0) is None
+
+
+def test_a_reader_without_a_moment_gets_no_message_that_was_purged_before(db):
+    topic = db.topic("holes", codec="json")
+    topic.publish_many(range(3))
+    with topic.subscribe("g") as member:
+        held = member.next(SOON)
+        topic.purge()
+        topic.publish(3)
+        topic.add_subscriber("s")
+        assert values(topic.subscribe(), 2) == [held.value, 3]
+        assert values(topic.subscribe(subscriber="s"), 2) == [held.value, 3]
+        assert values(topic.subscribe(since=0), 4) == [0, 1, 2, 3]
+
+
+def test_large_messages_come_whole_from_the_topic_and_from_the_history(make_cluster):
+    cluster = make_cluster(1).start()
+    with connect(cluster) as db:
+        topic = db.topic("t")
+        messages = [b"first", os.urandom(5 << 20), os.urandom(3 << 20), b"last"]
+        for each in messages:
+            topic.publish(each)
+        assert values(topic.subscribe(), 4) == messages
+        topic.purge()
+        assert values(db.subscribe("t", since=0), 4) == messages
+
+
+def test_a_take_brings_recent_messages_without_a_further_request(make_cluster):
+    cluster = make_cluster(1).start()
+    with connect(cluster) as db, db.topic("t", codec="json").subscribe("g") as member:
+        db.topic("t", codec="json").publish(1)
+        assert member.next(SOON).value == 1
+        assert cluster.node(1).metric("message_reads_total") == 0
 
 
 def test_a_prefix_gives_all_its_topics_in_one_order(db):
@@ -110,61 +128,15 @@ def test_a_subscriber_gets_what_was_kept_when_it_was_added(db, since):
         assert [message.value, *values(reader, 9 - first)] == list(range(first, 10))
 
 
-def test_a_subscriber_that_release_0_6_0_has_added_gets_what_was_kept_then(db):
+def test_a_subscriber_that_release_0_6_0_has_added_gets_what_is_kept_and_all_later_ones(db):
     topic = db.topic("added-before", codec="json")
     topic.retain(count=2)
     last = [topic.publish(each) for each in range(3)][-1]
     place = {"after": 0, "kept_through": last, "token": 0, "received": 0}
     fields = ",".join(f'"{name}":"{number:020}"' for name, number in place.items())
     db.put("added-before#subscriber/s", f"{{{fields}}}".encode(), codec="bytes")
-    publish_singly(topic, [3, 4])
-    assert values(topic.subscribe(subscriber="s"), 4) == [1, 2, 3, 4]
-
-
-def test_without_the_history_a_subscriber_gets_the_kept_messages_or_is_told(make_cluster):
-    cluster = make_cluster(1).start()
-    with connect(cluster) as db:
-        quiet, busy = db.topic("quiet", codec="json"), db.topic("busy", codec="json")
-        for topic in quiet, busy:
-            topic.retain(count=3)
-            publish_singly(topic, range(5))
-            topic.add_subscriber("s")
-        busy.publish(5)  # That deletes message 2, and none that came after the subscriber.
-        refused = cluster.command("prune", "--before", "now", "--yes")
-        assert refused.returncode != 0 and "busy" in refused.stderr
-        assert "quiet" not in refused.stderr
-        cluster.json("prune", "--before", "now", "--yes", "--accept-data-loss")
-        cluster.stop()
-        cluster.start()  # The node forgets the recent changes that it has in memory.
-
-        assert quiet.subscribers()["s"].pruning == "safe"
-        assert values(quiet.subscribe(subscriber="s"), 3) == [2, 3, 4]
-        assert busy.subscribers()["s"].pruning == "overtaken"
-        with busy.subscribe(subscriber="s") as reader, pytest.raises(paxledger.Pruned):
-            reader.next(SOON)
-        told = cluster.command("subscribe", "busy", "--subscriber", "s", "--limit", "1")
-        assert told.returncode != 0 and not told.stdout and "--since all" in told.stderr
-
-        busy.rewind_subscriber("s", since="all")
-        publish_singly(busy, [6, 7, 8])
-        assert values(busy.subscribe(subscriber="s"), 6) == [3, 4, 5, 6, 7, 8]
-
-
-@pytest.mark.parametrize("since", [None, "all"])
-def test_a_subscriber_of_a_restored_cluster_gets_what_was_kept(make_cluster, since):
-    cluster = make_cluster(1).start()
-    with connect(cluster) as db:
-        db.topic("t").retain(count=2)
-        publish_singly(db.topic("t", codec="json"), range(3))
-    cluster.json("backup", cluster.root / "saved.backup")
-    cluster.stop()
-    cluster.node(1).wipe()
-    cluster.json("restore", cluster.root / "saved.backup")
-    with paxledger.Client(cluster.endpoints, timeout=SOON) as db:
-        topic = db.topic("t", codec="json")
-        topic.add_subscriber("s", since=since)
-        publish_singly(topic, [3, 4])
-        assert values(topic.subscribe(subscriber="s"), 4) == [1, 2, 3, 4]
+    topic.publish(3)
+    assert values(topic.subscribe(subscriber="s"), 2) == [2, 3]
 
 
 def test_a_rewind_wins_over_the_reader_and_a_deletion_ends_it(db):
@@ -366,98 +338,15 @@ def test_a_user_reads_as_a_subscriber_only_within_its_prefix(make_cluster):
             db.subscribe("ap").next(SOON)
 
 
-@pytest.mark.long
-def test_a_subscriber_that_the_pruning_has_overtaken_says_so(make_cluster):
-    cluster = make_cluster(1, settings=SNAPSHOTS + "history: 1MiB\n").start()
-    node = cluster.node(1)
-    with connect(cluster) as db, paxledger.Client(cluster.config, timeout=SHORT) as reader:
-        topic = db.topic("t", codec="json")
-        topic.retain(count=1)
-        topic.add_subscriber("s")
-        first, *_ = [topic.publish(each) for each in range(3)]
-        height = node.status()["height"]
-        write_until(db, "blocks are pruned", lambda: node.status()["first_block"] > height)
-        assert topic.subscribers()["s"].pruning == "near", "the node's memory still has them"
-        assert values(topic.subscribe(since=first), 1) == [1]
-        cluster.stop()
-        cluster.start()
-        assert topic.subscribers()["s"].pruning == "overtaken"
-        for options in ({"subscriber": "s"}, {"since": first}):
-            with pytest.raises(paxledger.Pruned):
-                reader.topic("t").subscribe(**options).next(SOON)
-        topic.rewind_subscriber("s")
-        assert values(topic.subscribe(subscriber="s"), 1) == [2]
-        with (
-            paxledger.Client(cluster.config, timeout=3600) as patient,
-            pytest.raises(paxledger.Pruned, match='since="all"'),
-        ):
-            patient.topic("t").subscribe(since=0).next(SOON)
-        assert values(topic.subscribe(since="all"), 1) == [2]
-        topic.add_subscriber("other", since="all")
-        assert values(topic.subscribe(subscriber="other"), 1) == [2]
-
-
-@pytest.mark.long
-def test_a_reader_does_not_wait_for_what_one_node_missed_and_the_others_pruned(make_cluster):
-    cluster = make_cluster(settings=SNAPSHOTS + "history: keep\n").start()
-    keeper, *others = cluster.nodes
-    settings = cluster.config.read_text()
-
-    def restart_others():
-        cluster.stop()
-        cluster.config.write_text(settings.replace("history: keep", "history: 1MiB"))
-        for node in others:
-            node.start()
-        cluster.wait_serving(others)
-        cluster.config.write_text(settings)
-
+def test_a_user_whose_prefix_is_one_topic_reads_that_alone(make_cluster):
+    cluster = make_cluster(1, with_keys=True).start()
     with connect(cluster) as db:
-        topic, short = db.topic("t", codec="json"), db.topic("short", codec="json")
-        short.retain(count=1)
-        for each in topic, short:
-            each.add_subscriber("s")
-            each.publish("before")
-        cluster.wait_same_heads()
-        restart_others()
-        for each in topic, short:
-            each.publish_many(["missed", "last"])
-        height = others[0].status()["height"]
-        write_until(
-            db, "blocks are pruned", lambda: all(n.status()["first_block"] > height for n in others)
-        )
-        restart_others()  # Their memory would still have the changes.
-        keeper.start()
-        keeper.wait_status("it knows the loss", lambda status: "lost" in str(status["holes"]))
-
-        assert values(topic.subscribe(subscriber="s"), 3) == ["before", "missed", "last"]
-        with short.subscribe(subscriber="s") as reader:
-            assert reader.next(SOON).value == "before"
-            with pytest.raises(paxledger.Pruned):
-                reader.next(SOON)
-        assert values(short.subscribe(since="all"), 1) == ["last"]
-
-
-@pytest.mark.long
-def test_a_restore_ends_a_reader_and_keeps_the_place(make_cluster):
-    cluster = make_cluster(1).start()
-    with paxledger.Client(cluster.endpoints, timeout=SOON) as db:
-        topic = db.topic("t", codec="json")
-        topic.publish_many([1, 2])
-        with topic.subscribe(subscriber="s") as reader:
-            reader.next(SOON).ack()
-        replay = topic.subscribe(new=True)
-        cluster.json("backup", cluster.root / "saved.backup")
-        topic.publish(3)
-        assert values(replay, 1) == [3]
-        cluster.stop()
-        cluster.node(1).wipe()
-        cluster.json("restore", cluster.root / "saved.backup")
-        with pytest.raises(paxledger.Pruned):
-            replay.next(SOON)
-        with topic.subscribe(subscriber="s") as reader:
-            assert values(reader, 1) == [2]
-            with pytest.raises(paxledger.Pruned):
-                reader.next(SOON)
+        db.topic("t").publish("m")
+    with as_user(cluster, "a", "--role", "read", "--prefix", "t#topic/") as db:
+        assert values(db.topic("t").subscribe(), 1) == [b"m"]
+        for other in (lambda: db.topic("tt").subscribe(), lambda: db.subscribe("t")):
+            with pytest.raises(paxledger.Unauthorized):
+                other().next(SOON)
 
 
 @pytest.mark.long

@@ -106,10 +106,10 @@ class RandomLedger {
     twin.advance_time(state.store().time(), blocks.back().header.height,
                       blocks.back().header.proposal.timestamp);
     model.set_time(kBlockMicroseconds * (blocks.size() - 1));
-    for (std::size_t i = 0; i < commands.size(); ++i) {
+    for (std::uint32_t i = 0; i < commands.size(); ++i) {
       const sim::Model::Answer expected =
           further_command ? sim::run_or_adopt(model, commands[i],
-                                              twin.apply(*kv::parse_command(commands[i])), twin)
+                                              twin.apply(*kv::parse_command(commands[i]), i), twin)
                           : model.run(commands[i]);
       const auto& [code, revision, bytes, reason] = applied.results.at(i);
       EXPECT_EQ(code, expected.code);

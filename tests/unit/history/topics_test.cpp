@@ -22,16 +22,15 @@ std::string random_topic_command(RandomLedger& ledger, Sequence sequence) {
   std::string body;
   const std::uint64_t what = prng.below(10);
   if (what < 3) {
-    if (prng.chance(1, 2)) body = ledger.transaction(true);
-    const std::size_t size = body.size();
+    kv::AppendWriter messages;
     for (std::uint64_t count = prng.between(1, 4); count > 0; --count) {
       const std::uint64_t id_ms = maybe(100);
-      kv::Publication{group.topic.prefix, std::string(prng.below(3), 'm'), maybe(50),
-                      id_ms == 0 ? "" : "id", id_ms}
-          .append_to(body);
+      messages.add({group.topic.prefix, std::string(prng.below(3), 'm'), maybe(50),
+                    id_ms == 0 ? "" : "id", id_ms});
     }
-    const kv::Publish publish{body, size};
-    return encode(publish.check() ? publish : kv::Publish{publish.list(), 0});
+    body = messages.encode(prng.chance(1, 2) ? ledger.transaction(true) : "");
+    if (!kv::Append{body}.check()) body = messages.encode();
+    return encode(kv::Append{body});
   }
   if (what < 6)
     return encode(kv::Take{{group.prefix, kv::Take::Request{ledger.lease(), 3, 2}.encode()}});
