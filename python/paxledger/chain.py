@@ -58,8 +58,9 @@ class Operation:
             "compact", "raise_ids", "limit_results", "increment", "prune", "publish", "take",
             "settle", "edit_topic", "tend_topic", "configure_fronts", "adopt_keys", "adopt_leases",
             "register_front", "record_owner", "move_leases", "follow_etcd", "mirror_revision",
-            "report_progress", "report_comparison" or "promote_mirror"; "refused" for an invalid
-            command.
+            "report_progress", "report_comparison", "promote_mirror", "append", "take_runs",
+            "carry", "drop_finished", "convert_topic", "restore_messages" or "limit_failures";
+            "refused" for an invalid command.
         key: The key, if there is one.
         value: The new value, if there is one; or the encoded voters, checkpoint, transaction or
             ids of leases.

@@ -62,6 +62,13 @@ FIELDS = {
     "report_progress": ("sequence", "argument", "value"),
     "report_comparison": ("sequence", "value"),
     "promote_mirror": ("sequence", "argument"),
+    "append": ("sequence", "argument", "value"),
+    "take_runs": ("sequence", "key", "value"),
+    "carry": ("key", "value"),
+    "drop_finished": ("key", "value"),
+    "convert_topic": ("argument", "key", "value"),
+    "restore_messages": ("sequence", "argument", "key", "value"),
+    "limit_failures": ("argument",),
 }
 # The commands that have the public key of an owner in the place of a key.
 OWNER_KINDS = ("configure_fronts", "record_owner", "move_leases")
@@ -223,6 +230,8 @@ def parse_command(data: bytes) -> Command:
     key = data[COMMAND.size : COMMAND.size + key_length]
     value = data[COMMAND.size + key_length : len(data) - len(via)]
     used, optional = FIELDS[name], {"argument": argument, "value": value, "receipt": receipt}
+    if name == "convert_topic" and not key:  # It ends the conversion.
+        used = ("argument",)
     if (
         session == 0
         or not (acknowledged < sequence if "sequence" in used else sequence == acknowledged == 0)

@@ -52,6 +52,20 @@ class Reader:
         """Take a 32-bit length and as many bytes."""
         return self.take(self.integer(4))
 
+    def varint(self) -> int:
+        """Take an unsigned LEB128 of up to ten bytes, of which 64 bits count."""
+        value = 0
+        for shift in range(0, 64, 7):
+            byte = self.integer(1)
+            value |= (byte & 127) << shift
+            if byte < 128:
+                return value % 2**64
+        raise Damage("a number has more than ten bytes", self.offset)
+
+    def varstr(self) -> bytes:
+        """Take a `varint` and as many bytes."""
+        return self.take(self.varint())
+
     def finish(self) -> None:
         """Raise Damage if bytes are left."""
         if self.left:

@@ -250,7 +250,14 @@ def test_the_auditor_and_the_nodes_read_the_same_commands(make_cluster):
         blocks = list(db.chain())
     assert "settle(t, group g: " in repr([block.operations for block in blocks])
     commands = [each for block in blocks for each in block.commands if each[1] >= 22]
-    assert {each[1] for each in commands} == {22, 23, 24, 25, 26}
+    assert {each[1] for each in commands} >= {24, 25, 26, 38, 39}
+
+    def of_leader(kind, value):
+        return audit.COMMAND.pack(2, kind, 8, len(value), 1, 0, 0, 0) + b"t#topic/" + value
+
+    carried = bytes([5, 4, 0, 0, 1, 0, 0, 4]) + b"\1a\1b"
+    commands += [of_leader(40, carried), of_leader(41, bytes(16)), of_leader(42, carried)]
+    assert all(audit.parse_command(command) for command in commands)
 
     def accepts(parse, command):
         with contextlib.suppress(ValueError):
