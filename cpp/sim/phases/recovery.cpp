@@ -12,8 +12,9 @@ namespace paxledger::sim {
 void Simulation::Recovery::run() {
   await_service();
   // The real client waits with its topics for version 6.
-  if (!run_.failed() && run_.programs_ && world_.history().version() < kv::kRunsVersion)
-    Upgrade(run_).run();
+  const bool uses_topics = run_.programs_ && (profile_.programs.jobs || profile_.programs.bus);
+  if (!run_.failed() && uses_topics && world_.history().version() < kv::kRunsVersion)
+    Upgrade(run_).upgrade_to(kv::kRunsVersion);
   if (!run_.failed()) await_clients();
 }
 

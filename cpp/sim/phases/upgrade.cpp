@@ -3,7 +3,10 @@
 namespace paxledger::sim {
 
 void Simulation::Upgrade::run() {
-  const Version wanted = profile_.faults.versions ? kNextVersion : world_.newest_program();
+  upgrade_to(profile_.faults.versions ? kNextVersion : world_.newest_program());
+}
+
+void Simulation::Upgrade::upgrade_to(Version wanted) {
   for (const NodeId node : world_.nodes()) {
     if (world_.program(node) < wanted) run_.install(node, wanted);
   }

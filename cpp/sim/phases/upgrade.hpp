@@ -11,6 +11,7 @@ class Simulation::Upgrade : EndPhase {
   explicit Upgrade(Simulation& run) : EndPhase(run) {}
 
   void run();
+  void upgrade_to(Version wanted);
 };
 
 }  // namespace paxledger::sim

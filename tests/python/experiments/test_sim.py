@@ -203,7 +203,7 @@ def test_a_request_is_answered_and_stored_everywhere(world: sim.World) -> None:
     assert world.get(1, "alice", local=True).outcome == "not_found"
     world.chain(1).verify()
     operations = [repr(each) for block in world.chain(1) for each in block.operations]
-    assert operations[:2] == ["change_members(1, 2, 3)", "raise_version(5)"]
+    assert operations[:2] == ["change_members(1, 2, 3)", "raise_version(6)"]
     assert operations[4:] == ["put(b'alice', b'555-0100')", "remove(b'alice')"]
     assert world.finish() == "passed"
 
