@@ -18,12 +18,12 @@ namespace {
 
 using std::chrono::seconds;
 
-TEST(NewCluster, HasTheLowestVersionInItsFirstBlockAlthoughANodeIsMissing) {
+TEST(NewCluster, HasTheNewestVersionInItsFirstBlockAlthoughANodeIsMissing) {
   Play play(nodes(3));
   play.world().kill(kThree, nullptr);
   play.elect(kOne);
   play.open(kTwo);
-  EXPECT_EQ(play.world().versions().at(Height(1)), kVersionMin);
+  EXPECT_EQ(play.world().versions().at(Height(1)), kv::kVersionMax);
   const kv::Command grant{kv::GrantLease(5000), kSession, Sequence(1)};
   EXPECT_TRUE(play.done(play.world().propose(kTwo, grant, seconds(5))));
   play.expect_no_violations();
@@ -37,7 +37,7 @@ TEST(NewCluster, AnswersEvenALocalReadOnlyWithItsVersion) {
   EXPECT_EQ(play.world().open_requests(), 1U);
   play.loses = {};
   (void)play.reply_to(read);
-  EXPECT_EQ(play.world().status(kTwo).versions.cluster, kVersionMin);
+  EXPECT_EQ(play.world().status(kTwo).versions.cluster, kv::kVersionMax);
   play.expect_no_violations();
 }
 
@@ -47,8 +47,12 @@ TEST(NextVersion, IsAnnouncedOnlyOnceTheDirectoryHasIt) {
   Instant now{seconds(5)};
   const engine::Settings settings{
       .self = kOne, .cluster = cluster, .program_version = kNextVersion};
-  engine::Replica replica(paxos::Membership::of(1), settings, engine::Recovered(cluster), Seed{1},
-                          now);
+  const paxos::Membership voters = paxos::Membership::of(1);
+  engine::Recovered recovered(cluster);
+  const SharedBytes first_block = engine::encode_batch(
+      {}, 0, {engine::encode_change(voters), kv::leader_command(kv::RaiseVersion{kVersionMin})});
+  (void)recovered.applied.apply_batch(*engine::decode_batch(first_block));
+  engine::Replica replica(voters, settings, std::move(recovered), Seed{1}, now);
   bool wants_directory = false;
   const auto run_after = [&](engine::Input first) {
     std::deque<engine::Input> inputs;
