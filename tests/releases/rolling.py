@@ -1,6 +1,7 @@
 """Clusters that mix the programs of the last release with those of today."""
 
 import os
+import struct
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -10,9 +11,11 @@ import pytest
 from cluster import ROOT, Cluster, Node
 from cluster_fixtures import MakeCluster
 from load import Load
+from plain_client import PlainClient
 from waiting import scaled
 
 LAST_RELEASE = "7fa5887"
+PUBLISH = 22  # the kind of command
 SHALLOW_CLONE = 3  # an exit code of scripts/build-release
 # Checkpoints compare the digests of old and new nodes, and a wiped node needs a snapshot.
 SHORT_HISTORY = (
@@ -37,9 +40,9 @@ def released_daemon() -> Path:
     return Path(folder) / "paxledgerd"
 
 
-def old_cluster(make_cluster: MakeCluster, **options: Any) -> Cluster:
+def old_cluster(make_cluster: MakeCluster, settings: str = "", **options: Any) -> Cluster:
     daemon = released_daemon()
-    cluster = make_cluster(settings=SHORT_HISTORY, **options)
+    cluster = make_cluster(settings=SHORT_HISTORY + settings, **options)
     for node in cluster.nodes:
         node.daemon = daemon
     return cluster.start()
@@ -66,6 +69,16 @@ def old_command(
 ) -> subprocess.CompletedProcess[bytes]:
     command = [old / "paxledger", "-f", cluster.config, *map(str, arguments)]
     return subprocess.run(command, capture_output=True, timeout=scaled(60), check=False)
+
+
+def publish_as_released(client: PlainClient, topic: bytes, value: bytes) -> int:
+    """Sends the command of a released client, and returns the number of the message."""
+    fields = b"".join(struct.pack("<I", len(each)) + each for each in (topic + b"#topic/", value))
+    if not client.session:
+        client.open()
+    reply = client.execute(client.next_command(PUBLISH, b"", fields + struct.pack("<QIQ", 0, 0, 0)))
+    assert reply.ok, reply
+    return reply.revision
 
 
 def wait_newest_version(cluster: Cluster) -> None:

@@ -35,6 +35,6 @@ def test_a_majority_raises_the_version_and_the_third_node_follows(release, tmp_p
         folder.json("increment", "new counter", "--ttl", "1h")  # needs version 4
         wait_until("two nodes have the version", lambda: versions().count(5) == 2)
         start("3")
-        wait_until("the third node has it", lambda: versions() == [5, 5, 5])
+        wait_until("all three rise further", lambda: versions() == [6, 6, 6])
         assert folder.json("verify", "--outcomes")["ok"]
     assert audit.main([str(tmp_path / "data")]) == 0

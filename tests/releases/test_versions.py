@@ -52,7 +52,7 @@ def check_not_audited(capsys, *arguments):
 @pytest.mark.quick
 def test_a_newer_directory(folder, capsys):
     root = sample(folder, "a7a69db/clean") / "node-1"
-    format1.write_identity(root, "paxledger-data-directory 8\nwhatever comes then\n")
+    format1.write_identity(root, "paxledger-data-directory 9\nwhatever comes then\n")
     check_refused(folder, OTHER, "verify", "--data-dir", root)
     check_not_audited(capsys, root)
     assert folder.json("upgrade") == {"upgraded": False}

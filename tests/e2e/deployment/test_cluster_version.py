@@ -16,7 +16,7 @@ from plain_client import LOCAL, NOT_FOUND, OK, TOO_LARGE
 from waiting import scaled, wait_until
 
 LARGE = random.Random(1).randbytes(2 << 20)
-NEWEST, NEWEST_FORMAT = 5, "7"
+NEWEST, NEWEST_FORMAT = 6, "8"
 
 
 def wait_version(cluster, version):
@@ -51,10 +51,10 @@ def test_two_of_three_new_nodes_have_all_features_from_their_first_answer(make_c
     assert cluster.json("status")["cluster_version"] == one.metric("cluster_version") == NEWEST
 
 
-def test_a_node_without_a_majority_has_the_newest_directory_and_protocol(make_cluster):
+def test_a_node_without_a_majority_has_the_lowest_directory_that_serves(make_cluster):
     node = make_cluster().node(1).start("--initialise")
     status = node.wait_status("answers", lambda status: True)
-    assert (status["versions"]["directory"], status["peer_protocol"]) == (NEWEST, 9)
+    assert (status["versions"]["directory"], status["peer_protocol"]) == (5, 9)
     assert node.client().get(b"k", consistency=LOCAL, deadline=0.3).code not in (OK, NOT_FOUND)
 
 
@@ -65,6 +65,28 @@ def test_a_cluster_version_below_5_is_refused(make_cluster):
     assert node.wait_exit() != 0 and not node.directory.exists()
     for text in (node.log_text(), cluster.command("up").stderr):
         assert re.search(r"cluster_version.* 5 ", text), text
+
+
+def test_topics_wait_while_a_node_holds_the_version(make_cluster):
+    cluster = make_cluster(1, settings="cluster_version: 5\n").start()
+    assert "node 1 holds it back with cluster_version" in cluster.command("status").stdout
+    refused = cluster.command("publish", "t", "m", "--timeout", "1s")
+    assert refused.returncode != 0 and "needs cluster version 6" in refused.stderr
+    cluster.stop()
+    cluster.config.write_text(cluster.config.read_text().replace("cluster_version: 5\n", ""))
+    cluster.start().json("publish", "t", "m")
+
+
+@pytest.mark.quick
+def test_no_client_puts_or_reads_a_message_as_a_key(make_cluster):
+    cluster = make_cluster(1).start()
+    with paxledger.Client(cluster.config, timeout=scaled(20)) as db:
+        message = f"t#topic/message/{db.topic('t').publish('m'):020}"
+        for key in (message, "t#topic/published"):
+            with pytest.raises(paxledger.BadRequest, match="reserved for the messages"):
+                db.put(key, "forged")
+        with pytest.raises(paxledger.BadRequest, match="no longer keys"):
+            db.get(message)
 
 
 def test_up_returns_only_once_a_new_cluster_has_its_version(make_cluster):

@@ -140,6 +140,22 @@ TEST_F(DispatcherResends, AvoidANodeFromItsFailedCheckOnAndNotFromTheEndOfThePol
   EXPECT_FALSE(dispatcher_->is_avoided(0, now_));
 }
 
+TEST_F(DispatcherResends, AWatchHasTheOldFormOnlyOnAConnectionToAnOldNode) {
+  start({"tcp://a:1"});
+  const auto next_watch = [this] { return std::get<wire::WatchRequest>(packet(0).at(0)); };
+  const auto call = submit(wire::WatchRequest{.wait_ms = 15'000}, 20s, std::nullopt);
+  const wire::WatchRequest first = next_watch();
+  EXPECT_TRUE(first.knows_runs);
+  reply(0, first.id, ErrorCode::bad_request, "expected a known kind of request");
+  EXPECT_FALSE(next_watch().knows_runs);
+
+  dispatcher_->disconnected(0, now_);
+  dispatcher_->connected(0, now_);
+  pass(100ms);
+  EXPECT_TRUE(next_watch().knows_runs) << "the node may have been upgraded";
+  EXPECT_FALSE(call->end);
+}
+
 TEST_F(DispatcherResends, ALostPollEndsAlthoughOtherPollsPostponeEachCheck) {
   const Options options{.endpoints = {"tcp://a:1", "tcp://b:1"}, .watch_failover = 30s};
   dispatcher_.emplace(options, "", Seed{1});

@@ -57,6 +57,15 @@ TEST_F(Versioned, RaisesItsDirectoryOnlyWhileAllNodesRunTheNewProgram) {
   EXPECT_EQ(replica.status(now).versions.directory, kVersionMin) << "it is not durable yet";
 }
 
+TEST_F(Versioned, AllowsNoHigherVersionWhileOldClientsHoldIt) {
+  step(VersionHeld{true});
+  hear(2, {.versions = kNewProgram});
+  EXPECT_FALSE(hear(3, {.versions = kNewProgram}).raise_directory);
+  EXPECT_EQ(replica.status(now).versions.allowed, kVersionMin) << "its heartbeats say so too";
+  step(VersionHeld{false});
+  EXPECT_EQ(hear(3, {.versions = kNewProgram}).raise_directory, kNext);
+}
+
 TEST_F(Versioned, StopsAtALeaderOrABlockOfAVersionThatItDoesNotKnow) {
   const paxos::Versions later{kUnknown, kUnknown, kUnknown, kUnknown};
   EXPECT_FALSE(hear(2, {.versions = later}).unknown_version);
@@ -113,6 +122,14 @@ TEST(VersionGate, RefusesANewCommandForGoodOnlyIfItHearsAMajority) {
   EXPECT_EQ(
       refusal.message,
       "a new command needs cluster version 6, and the cluster has 5: node 2 runs an older program");
+}
+
+TEST(VersionGate, FoundsAClusterWithTheVersionThatAllHeardNodesAllow) {
+  VersionGate gate({.self = NodeId(1), .program_version = kNext}, kVersionMin, Instant());
+  gate.hear({NodeId(2), kFirstIncarnation}, kNewProgram);
+  EXPECT_EQ(gate.of_new_cluster(), kNext) << "node 3 is down";
+  gate.hear({NodeId(3), kFirstIncarnation}, kOldProgram);
+  EXPECT_EQ(gate.of_new_cluster(), kVersionMin);
 }
 
 TEST(VersionGate, TakesNoVoterAndNoSnapshotThatAnOlderProgramCouldOpen) {

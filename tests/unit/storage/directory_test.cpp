@@ -130,7 +130,7 @@ TEST(DataDirectory, RefusesAnotherClusterOrNode) {
 TEST(DataDirectory, RefusesAnotherFormat) {
   sim::SimulatedDisk disk;
   initialise(disk);
-  for (const std::string version : {"2", "8"}) {
+  for (const std::string version : {"2", "9"}) {
     const std::string text = "paxledger-data-directory " + version + "\nwhatever comes then\n";
     char sum[24];
     std::snprintf(sum, sizeof sum, "crc32c %08x\n", crc32c(text));
@@ -140,7 +140,7 @@ TEST(DataDirectory, RefusesAnotherFormat) {
       ASSERT_FALSE(opened.ok());
       EXPECT_EQ(opened.error().code, ErrorCode::configuration);
       const char* const expected = version == "2" ? "format 2, and this program reads format 3"
-                                                  : "format 8, and this program reads format 7";
+                                                  : "format 9, and this program reads format 8";
       EXPECT_NE(opened.error().message.find(expected), std::string::npos);
     }
   }
