@@ -104,14 +104,16 @@ PythonOutcome convert(const kv::LeasePage& page) {
 
 PythonOutcome convert(const kv::TopicPage& page) {
   py::list topics;
-  for (const auto& [name, messages, delayed, retention, its_groups] : page.topics) {
+  for (const auto& [name, messages, delayed, retention, its_groups, bytes, lost] : page.topics) {
     py::list groups;
     for (const kv::GroupStatus& each : its_groups) {
       groups.append(py::make_tuple(py::bytes(each.name), each.backlog, each.waiting(), each.held,
-                                   each.delayed, each.dead, client::oldest_age_of(each)));
+                                   each.delayed, each.dead, client::oldest_age_of(each),
+                                   each.is_blocked));
     }
     topics.append(py::make_tuple(py::bytes(name), messages, delayed, retention.keep,
-                                 retention.keep_for_ms, retention.until_acked, groups));
+                                 retention.keep_for_ms, retention.until_acked, groups, bytes, lost,
+                                 retention.is_default));
   }
   return make_outcome({}, topics);
 }

@@ -49,6 +49,7 @@ PYBIND11_MODULE(_core, module) {
 
   py::native_enum<Reason>(module, "Reason", "enum.IntEnum", "Those that Python tells apart.")
       .value("data_limit", Reason::data_limit)
+      .value("message_limit", Reason::message_limit)
       .value("gap", Reason::gap)
       .value("lock_lost", Reason::lock_lost)
       .value("conflict", Reason::conflict)

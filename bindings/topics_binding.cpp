@@ -1,6 +1,7 @@
 // The calls of the client for topics and their groups.
 #include "client/bus/inbox.hpp"
 #include "client/bus/member.hpp"
+#include "client/bus/publish_stream.hpp"
 #include "client/bus/topic_edits.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
@@ -28,14 +29,31 @@ void publish(client::Topic& self, const Call& call, ClientBinding& owner, const 
   self.publish(owner.client(), {{}, value, delay_ms, id, id_ms}, call, finish, guards_of(guards));
 }
 
-void send_messages(client::MessageBatch& self, const Call& call, ClientBinding& owner,
-                   Guards guards) {
-  self.send(owner.client(), call, call.done, guards_of(guards));
+using Stream = Handle<client::PublishStream>;
+
+Stream make_stream(ClientBinding& owner, const client::Topic& topic, std::uint64_t delay_ms,
+                   Guards guards, double timeout_s) {
+  return Stream(std::make_shared<client::PublishStream>(
+      owner.client(), client::PublishStream::Settings{topic.prefix(), delay_ms,
+                                                      options_of(timeout_s), guards_of(guards)}));
+}
+
+void when_stream_has_room(Stream& self, const Call& call) {
+  self->when_room(call.done);
+}
+
+void when_stream_is_written(Stream& self, const Call& call) {
+  self->when_written(call.done);
 }
 
 void retain(client::Topic& self, const Call& call, ClientBinding& owner, std::uint64_t keep,
-            std::uint64_t keep_for_ms, bool until_acked) {
-  client::change_retention(owner.client(), self, {keep, keep_for_ms, until_acked}, call.done);
+            std::uint64_t keep_for_ms, bool until_acked, bool is_default) {
+  client::change_retention(owner.client(), self, {keep, keep_for_ms, until_acked, is_default},
+                           call.done);
+}
+
+void count_messages(client::Topic& self, const Call& call, ClientBinding& owner) {
+  self.count(owner.client(), call, call.done);
 }
 
 void edit_group(client::Topic& self, const Call& call, ClientBinding& owner, Key group,
@@ -72,11 +90,11 @@ void list_topics(ClientBinding& self, const Call& call, Key prefix) {
 
 void define_topic(py::module_& module) {
   py::class_<client::Topic> topic(module, "Topic", "cpp/client/bus/topics.hpp.");
-  topic.def(py::init<Key>())
-      .def("message_keys", &client::Topic::message_keys)
-      .def("all_keys", &client::Topic::all_keys);
+  topic.def(py::init<Key>()).def("all_keys", &client::Topic::all_keys);
   define_call(topic, "publish", publish, "client", "value", "delay_ms", "id", "id_ms", "guards");
-  define_call(topic, "retain", retain, "client", "keep", "keep_for_ms", "until_acked");
+  define_call(topic, "retain", retain, "client", "keep", "keep_for_ms", "until_acked",
+              "is_default");
+  define_call(topic, "count", count_messages, "client");
   define_call(topic, "edit_group", edit_group, "client", "group", "action", "first", "second");
   define_call(topic, "dead", list_dead, "client", "group", "first");
   define_call(topic, "purge", purge_topic, "client");
@@ -84,13 +102,12 @@ void define_topic(py::module_& module) {
   define_call(topic, "delayed", list_delayed, "client", "start");
   define_call(topic, "cancel", cancel_delayed, "client", "number", "due");
 
-  py::class_<client::MessageBatch> batch(module, "MessageBatch");
-  batch.def(py::init<>()).def("size", &client::MessageBatch::size);
-  batch.def("add", [](client::MessageBatch& self, const client::Topic& to, const py::bytes& value,
-                      std::uint64_t delay_ms) {
-    return self.add({to.prefix(), value, delay_ms});
-  });
-  define_call(batch, "send", send_messages, "client", "guards");
+  py::class_<Stream> stream(module, "PublishStream", "cpp/client/bus/publish_stream.hpp.");
+  stream.def(py::init(&make_stream))
+      .def("add", [](Stream& self, const py::bytes& value) { return self->add(value); })
+      .def("written", [](Stream& self) { return self->written(); });
+  define_call(stream, "when_room", when_stream_has_room);
+  define_call(stream, "when_written", when_stream_is_written);
 }
 
 // --- members ------------------------------------------------------------------------------------

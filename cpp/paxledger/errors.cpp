@@ -9,7 +9,7 @@ namespace {
   if (outcome.reason == Reason::lock_lost) throw LockLost(message);
   if (outcome.reason == Reason::conflict) throw Conflict(message, 0);
   if (outcome.reason == Reason::closed) throw ClosedError(message);
-  if (outcome.reason == Reason::data_limit) throw DataLimit(message);
+  if (is_lack_of_room(outcome.reason)) throw DataLimit(message);
   switch (outcome.code) {
     case ErrorCode::timeout:
       throw Timeout(message, outcome.outcome_unknown);

@@ -1,8 +1,8 @@
 // The exceptions of paxledger::Client, named as in Python.
 //
 // A write that throws Timeout may have been applied. One that throws ReceiptError was applied.
-// put_many, publish_many and an undo of several steps may have written a part, whatever they throw.
-// In all other cases, nothing was changed.
+// put_many, publish_many, a Publisher and an undo of several steps may have written a part,
+// whatever they throw. In all other cases, nothing was changed.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ class Exception : public std::runtime_error {
   // Whether a write may have been applied nevertheless, or may yet be.
   [[nodiscard]] virtual bool outcome_unknown() const { return false; }
 
-  std::size_t written = 0;  // of the items of put_many or publish_many
+  std::size_t written = 0;  // of the items of put_many, publish_many or a Publisher
   // If the history has changed: the remembered and the received signed checkpoint.
   std::vector<std::string> evidence{};
 };

@@ -68,7 +68,9 @@ std::string encode_frames(const std::vector<std::string>& frames) {
     throw BadRequest("a message has 1 to 1000 frames, not " + std::to_string(frames.size()));
   }
   const std::vector<std::string_view> views(frames.begin(), frames.end());
-  refuse_oversized("the message", recipes::encoded_size(views));
+  if (const std::size_t bytes = recipes::encoded_size(views); bytes > kv::kMessageBytesMax)
+    throw TooLarge("the message has " + std::to_string(bytes) +
+                   " bytes; at most 67108864 (64 MiB) are allowed");
   std::string value;
   recipes::append_frames(value, views);
   return value;

@@ -25,16 +25,23 @@ std::map<std::string, TopicStatus> topics_with(ClientState& owner, const std::st
   const auto page = fetch<kv::TopicPage>(
       "topics: ", [&](const auto& done) { client::list_topics(owner.core(), prefix, {}, done); });
   std::map<std::string, TopicStatus> topics;
-  for (const auto& [name, messages, delayed, retention, groups] : page.topics) {
+  for (const auto& [name, messages, delayed, retention, groups, bytes, lost] : page.topics) {
     TopicStatus& topic =
-        topics[name] = {messages, delayed, {.until_acked = retention.until_acked}, {}};
+        topics[name] = {messages,
+                        delayed,
+                        {.until_acked = retention.until_acked, .is_default = retention.is_default},
+                        {},
+                        {},
+                        bytes,
+                        lost};
     if (retention.keep != 0) topic.retention.count = retention.keep;
     if (retention.keep_for_ms != 0)
       topic.retention.age = std::chrono::milliseconds(retention.keep_for_ms);
     for (const kv::GroupStatus& each : groups) {
-      topic.groups[each.name] = {each.backlog, each.waiting(),
-                                 each.held,    each.delayed,
-                                 each.dead,    std::optional<Seconds>(client::oldest_age_of(each))};
+      topic.groups[each.name] = {
+          each.backlog,   each.waiting(), each.held,
+          each.delayed,   each.dead,      std::optional<Seconds>(client::oldest_age_of(each)),
+          each.is_blocked};
     }
   }
   return topics;
@@ -55,44 +62,6 @@ std::map<std::string, TopicStatus> Client::topics(std::string_view prefix) {
 Topic Client::topic(std::string_view name) {
   check_name("topic", name);
   return Topic(std::make_shared<Topic::State>(Topic::State{state(), std::string(name)}));
-}
-
-std::uint64_t Topic::publish(std::string_view value, const PublishOptions& options) const {
-  const auto start = [&](const auto& done) {
-    state_->core.publish(state_->owner->core(), publication_of({}, value, options),
-                         {duration_of(options.timeout)}, done,
-                         state_->owner->guards({}, options.unguarded));
-  };
-  return run(context_of("publish", state_->name), start).revision.value();
-}
-
-std::uint64_t Topic::publish(std::string_view value, Seconds timeout) const {
-  return publish(value, PublishOptions{.timeout = timeout});
-}
-
-void Topic::publish_many(const std::vector<std::string>& values,
-                         const PublishOptions& options) const {
-  if (!options.id.empty()) throw BadRequest("an id is for one message");
-  const auto guards = state_->owner->guards({}, options.unguarded);
-  client::MessageBatch batch;
-  for (std::size_t written = 0, end = 0; written < values.size(); written = end) {
-    const std::string context =
-        "publish_many, after " + std::to_string(written) + " messages were written: ";
-    try {
-      for (; end < values.size(); ++end) {
-        const kv::Publication message = publication_of(state_->core.prefix(), values[end], options);
-        const auto fits = client::check_message(message);
-        if (!fits && end == written) check(client::Outcome::of(fits.error()), context);
-        if (!fits || !batch.add(message)) break;
-      }
-      run(context, [&](const auto& done) {
-        batch.send(state_->owner->core(), {duration_of(options.timeout)}, done, guards);
-      });
-    } catch (Exception& error) {
-      error.written = written;
-      throw;
-    }
-  }
 }
 
 std::vector<DelayedMessage> Topic::delayed() const {
@@ -188,7 +157,7 @@ void Topic::retain(const Retention& retention) const {
   if (retention.count == 0U) throw BadRequest("count must be at least 1");
   const kv::Retention kept{retention.count.value_or(0),
                            retention.age ? milliseconds_of(*retention.age) : 0,
-                           retention.until_acked};
+                           retention.until_acked, retention.is_default};
   run("retain: ", [&](const auto& done) {
     client::change_retention(state_->owner->core(), state_->core, kept, done);
   });
@@ -196,8 +165,7 @@ void Topic::retain(const Retention& retention) const {
 
 std::uint64_t Topic::count() const {
   const auto start = [this](const auto& done) {
-    client::count(state_->owner->core(), state_->core.message_keys(), kv::Consistency::linearizable,
-                  {}, {}, done);
+    state_->core.count(state_->owner->core(), {}, done);
   };
   return run(context_of("count", state_->name), start).count;
 }

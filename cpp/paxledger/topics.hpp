@@ -130,11 +130,14 @@ struct PublishOptions {
   bool unguarded = false;  // as in WriteOptions; not in a transaction
 };
 
-// By default a topic keeps all messages.
+// Without any rule, a topic keeps all messages.
 struct Retention {
   std::optional<std::uint64_t> count{};  // newest messages to keep; at times a sixteenth more
   std::optional<std::chrono::duration<double>> age{};  // of each later one
   bool until_acked = false;                            // by every group
+  // That of a new topic, which excludes the rules above. It keeps each message until all groups and
+  // named subscribers have acknowledged it, and then for as long as there is room.
+  bool is_default = false;
 };
 
 struct DeadMessage {
@@ -159,6 +162,7 @@ struct GroupStatus {
   std::uint64_t delayed = 0;  // wait for their next attempt
   std::uint64_t dead = 0;
   std::optional<std::chrono::duration<double>> oldest_age{};  // of those that are not dead
+  bool is_blocked = false;  // It gets no new messages, because too many have failed.
 };
 
 struct SubscriberStatus {
@@ -181,20 +185,41 @@ struct TopicStatus {
   Retention retention;
   std::map<std::string, GroupStatus> groups;
   std::map<std::string, SubscriberStatus> subscribers{};
+  std::uint64_t bytes = 0;  // of the kept messages
+  std::uint64_t lost = 0;   // messages that the retention has deleted before a group was done
 };
 
 // Convert between a value and the 1 to 1,000 frames that a ZeroMQ program sends or receives.
 [[nodiscard]] std::string encode_frames(const std::vector<std::string>& frames);
 [[nodiscard]] std::vector<std::string> decode_frames(std::string_view value);
 
+// Publishes messages in their order, and waits for the cluster only when it is some MiB ahead. It
+// stops at the first failure: from then on each call throws, and Exception::written says how many
+// messages were published. Client::close waits for its messages, and throws a failure that nobody
+// has seen. One thread uses it at a time.
+class Publisher {
+ public:
+  void publish(std::string_view value);
+  // Waits for all messages, and returns how many it has published since it was made.
+  std::uint64_t flush();
+
+ private:
+  friend class Topic;
+  struct State;
+  explicit Publisher(std::shared_ptr<State> state) : state_(std::move(state)) {}
+  std::shared_ptr<State> state_;
+};
+
 class Topic {
  public:
-  // Adds a message, once, and returns its revision.
+  // Adds a message of up to 64 MiB, once, and returns its revision.
   std::uint64_t publish(std::string_view value, const PublishOptions& options = {}) const;
   std::uint64_t publish(std::string_view value, std::chrono::duration<double> timeout) const;
   // In their order, and without an id. Not atomic: an exception says how many were written.
   void publish_many(const std::vector<std::string>& values,
                     const PublishOptions& options = {}) const;
+  // The options apply to each message, and exclude an id.
+  [[nodiscard]] Publisher publisher(const PublishOptions& options = {}) const;
   [[nodiscard]] Subscription subscribe(const SubscribeOptions& options = {}) const;
   // A return acknowledges the message, and an exception retries it; DataLimit uses up no attempt.
   // Once it must stop, it waits for the handlers that run.

@@ -27,9 +27,9 @@ __all__: list[str] = [
     "LocalGuard",
     "Member",
     "MemberSettings",
-    "MessageBatch",
     "NodeNames",
     "Operation",
+    "PublishStream",
     "PutSource",
     "ReadMode",
     "Reason",
@@ -103,6 +103,7 @@ class Reason(enum.IntEnum):
 
     data_limit = 64
     gap = 67
+    message_limit = 68
     lock_lost = 130
     conflict = 131
     history_changed = 133
@@ -416,12 +417,12 @@ class Topic:
     def __init__(self, arg0: bytes) -> None: ...
     def all_keys(self) -> tuple[bytes, bytes]: ...
     def cancel(self, client: Client, number: int, due: int, how: _How) -> typing.Any: ...
+    def count(self, client: Client, how: _How) -> typing.Any: ...
     def dead(self, client: Client, group: bytes, first: int, how: _How) -> typing.Any: ...
     def delayed(self, client: Client, start: bytes, how: _How) -> typing.Any: ...
     def edit_group(
         self, client: Client, group: bytes, action: int, first: int, second: int, how: _How
     ) -> typing.Any: ...
-    def message_keys(self) -> tuple[bytes, bytes]: ...
     def publish(
         self,
         client: Client,
@@ -435,19 +436,31 @@ class Topic:
     def purge(self, client: Client, how: _How) -> typing.Any: ...
     def remove(self, client: Client, how: _How) -> typing.Any: ...
     def retain(
-        self, client: Client, keep: int, keep_for_ms: int, until_acked: bool, how: _How
-    ) -> typing.Any: ...
-
-class MessageBatch:
-    def __init__(self) -> None: ...
-    def add(self, arg0: Topic, arg1: bytes, arg2: int) -> bool: ...
-    def send(
         self,
         client: Client,
-        guards: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
+        keep: int,
+        keep_for_ms: int,
+        until_acked: bool,
+        is_default: bool,
         how: _How,
     ) -> typing.Any: ...
-    def size(self) -> int: ...
+
+class PublishStream:
+    """
+    cpp/client/bus/publish_stream.hpp.
+    """
+    def __init__(
+        self,
+        arg0: Client,
+        arg1: Topic,
+        arg2: int,
+        arg3: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
+        arg4: float,
+    ) -> None: ...
+    def add(self, arg0: bytes) -> bool: ...
+    def when_room(self, how: _How) -> typing.Any: ...
+    def when_written(self, how: _How) -> typing.Any: ...
+    def written(self) -> int: ...
 
 class MemberSettings:
     def __init__(

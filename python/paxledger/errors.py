@@ -135,7 +135,7 @@ class TooLarge(Error, ValueError):
 
 
 class DataLimit(TooLarge):
-    """The data is at its limit, or a disk at its reserve. The write may succeed with more room."""
+    """The data or a topic is at its limit, or a disk at its reserve. More room lets it succeed."""
 
 
 class SessionExpired(Error):
@@ -283,6 +283,7 @@ _BY_CODE: dict[int, type[Error]] = {
 _BY_CODE[ErrorCode.disk_full.value] = ProcessError
 _BY_REASON: dict[int, type[Error]] = {
     Reason.data_limit: DataLimit,
+    Reason.message_limit: DataLimit,
     Reason.gap: Gap,
     Reason.lock_lost: LockLost,
     Reason.conflict: Conflict,

@@ -11,6 +11,7 @@ from paxledger.errors import TooLarge
 # Both limits must match cpp/core/kv/commands/layout.hpp.
 KEY_BYTES_MAX = 4096
 VALUE_BYTES_MAX = 2 << 20
+MESSAGE_BYTES_MAX = 64 << 20  # as in cpp/core/kv/topics/large_messages.hpp
 # Python copies a key, or the values of one request, only up to these sizes.
 COPIED_KEY_BYTES_MAX = 16 * KEY_BYTES_MAX
 COPIED_BYTES_MAX = 2 * VALUE_BYTES_MAX

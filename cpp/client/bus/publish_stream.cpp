@@ -47,14 +47,26 @@ void PublishStream::flush() {
 
 void PublishStream::when_room(Client::Callback done) {
   const auto held = background_->lock();
-  waiters_.push_back({std::nullopt, std::move(done)});
+  waiters_.push_back({[this] { return has_room(); }, std::move(done)});
   advance();
 }
 
 void PublishStream::when_written(Client::Callback done) {
   const auto held = background_->lock();
-  waiters_.push_back({added_ + (refused_ ? 1 : 0), std::move(done)});
+  const std::uint64_t count = added_ + (refused_ ? 1 : 0);
+  waiters_.push_back({[this, count] { return written_ >= count; }, std::move(done)});
   flush();
+}
+
+void PublishStream::when_idle(Client::Callback done) {
+  const auto held = background_->lock();
+  waiters_.push_back({[this] { return batches_.empty(); }, std::move(done)});
+  advance();
+}
+
+std::uint64_t PublishStream::written() const {
+  const auto held = background_->lock();
+  return written_;
 }
 
 PublishStream::Batch& PublishStream::open_batch() {
@@ -105,7 +117,9 @@ bool PublishStream::confirm_first() {
 }
 
 bool PublishStream::send_next() {
-  if (sent_ == batches_.size() || sent_ == kBatchesUnderWayMax) return false;
+  // For the cluster, a command whose guard has failed is a success, which the next one may follow.
+  const std::size_t under_way_max = settings_.guards.empty() ? kBatchesUnderWayMax : 1;
+  if (sent_ == batches_.size() || sent_ == under_way_max) return false;
   const std::shared_ptr<Batch> batch = batches_[sent_];
   const bool is_due = batch->is_closed || (settings_.is_eager && sent_ == 0);
   if (!is_due || batch->is_uploading || batch->outcome) return false;
@@ -159,15 +173,12 @@ void PublishStream::fail(Outcome failure) {
 }
 
 bool PublishStream::wake_waiter() {
-  const auto waiter = std::ranges::find_if(waiters_, [this](const Waiter& each) {
-    return failure_ || (each.written ? written_ >= *each.written : has_room());
-  });
+  const auto waiter = std::ranges::find_if(
+      waiters_, [this](const Waiter& each) { return failure_ || each.is_ready(); });
   if (waiter == waiters_.end()) return false;
   const Client::Callback done = std::move(waiter->done);
   waiters_.erase(waiter);
-  Outcome outcome = failure_.value_or(Outcome());
-  outcome.count = written_;
-  done(std::move(outcome));
+  done(failure_.value_or(Outcome()));
   return true;
 }
 

@@ -41,11 +41,15 @@ class PublishStream : public std::enable_shared_from_this<PublishStream> {
   // Sends the last batch, even if it is not full.
   void flush();
 
-  // Both end with the failure of the stream, if it has one. Outcome::count is the number of
-  // messages that were written so far.
+  // All three end with the failure of the stream, if it has one.
   void when_room(Client::Callback done);
   // Flushes, and waits for all messages that were added before.
   void when_written(Client::Callback done);
+  // Waits until no message is left, including those that are added meanwhile.
+  void when_idle(Client::Callback done);
+
+  // Returns the number of messages that the cluster has confirmed.
+  [[nodiscard]] std::uint64_t written() const;
 
  private:
   struct Batch {
@@ -57,7 +61,7 @@ class PublishStream : public std::enable_shared_from_this<PublishStream> {
     bool is_uploading = false;
   };
   struct Waiter {
-    std::optional<std::uint64_t> written;  // what it waits for; nothing stands for room
+    std::function<bool()> is_ready;
     Client::Callback done;
   };
 

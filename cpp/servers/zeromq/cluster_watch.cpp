@@ -11,7 +11,8 @@ namespace {
 
 // The read is linearizable, and needs only the right to read the topic.
 Result<Revision> read_revision(client::Client& client, std::string_view topic) {
-  const kv::ChangeQuery query{.range = kv::TopicKeys(topic).messages()};
+  const kv::ChangeQuery query{.range =
+                                  kv::KeyRange::of_prefix(kv::TopicKeys(topic).retention_key())};
   const auto ask = [&](const auto& done) { client.changes(query, Duration::zero(), {}, done); };
   ASSIGN_OR_RETURN(reply, client::await<Result<wire::ChangesReply>>(ask));
   return Revision(reply.page.next.revision.value() - 1);
@@ -43,26 +44,15 @@ ClusterNews ClusterWatch::ask() {
     const Result<void> prepared = prepare_topic(client_, entry.topic, entries_);
     if (prepared) {
       prepared_.insert(entry.topic);
-      to_review_.push_back(entry.topic);
       continue;
     }
     news.error = prepared.error();
-    if (prepared.error().reason != Reason::data_limit) break;
+    if (!is_lack_of_room(prepared.error().reason)) break;
   }
   if (prepared_.empty()) return news;
   const Result<Revision> revision = read_revision(client_, *prepared_.begin());
   if (!revision) return {.error = news.error.value_or(revision.error())};
-  review_next_retention();
   return {*revision, prepared_, news.error};
-}
-
-// One topic in each turn bounds the load. After a failure, that topic's turn comes again.
-void ClusterWatch::review_next_retention() {
-  if (to_review_.empty()) return;
-  std::string topic = std::move(to_review_.front());
-  to_review_.pop_front();
-  const Result<bool> is_provisional = review_retention(client_, topic);
-  if (!is_provisional || *is_provisional) to_review_.push_back(std::move(topic));
 }
 
 }  // namespace paxledger::zeromq

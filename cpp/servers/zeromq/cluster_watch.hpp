@@ -1,7 +1,6 @@
 // A thread that prepares the topics of a front, and asks the cluster for its revision each second.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <set>
 #include <thread>
@@ -28,14 +27,12 @@ class ClusterWatch {
  private:
   void run(const std::stop_token& stop);
   [[nodiscard]] ClusterNews ask();
-  void review_next_retention();
 
   client::Client& client_;
   const std::vector<config::ZeromqEntry> entries_;
   const std::function<void(const ClusterNews&)> heard_;
   std::set<std::string> prepared_;
-  std::deque<std::string> to_review_;  // prepared topics whose retention may be provisional
-  std::jthread thread_;                // last, because the thread uses the other members
+  std::jthread thread_;  // last, because the thread uses the other members
 };
 
 }  // namespace paxledger::zeromq

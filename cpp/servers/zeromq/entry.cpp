@@ -21,6 +21,9 @@ constexpr std::uint64_t kHeldForResendMax = 40'000;
 // its predecessor must still have time to store what it holds.
 constexpr Duration kHandoverTimeMax = std::chrono::seconds(5);
 
+// A large message fills the backlog for a moment, which is no sign of trouble.
+constexpr Duration kPauseNotedAfter = std::chrono::seconds(1);
+
 bool sends_unconfirmed(const Connection& connection) {
   if (connection.role() == nullptr) return false;
   const SocketType type = connection.peer().type;
@@ -43,7 +46,7 @@ Entry::Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed,
       feed_(feed),
       hooks_(std::move(hooks)),
       tally_(services.loop, settings_),
-      publisher_(services, tally_, settings_.topic, hooks_.on_stored),
+      publisher_(services, tally_, settings_.topic, [this] { resume_senders(); }),
       pull_workers_(services, tally_, settings_, 0),
       rep_workers_(services, tally_, settings_, kRepAttemptsMax) {
   if (!settings_.group.empty())
@@ -89,8 +92,9 @@ void Entry::add_connection(os::Descriptor socket) {
   const auto make = [this, descriptor = socket.get()](Connection& connection) {
     return make_role(connection, descriptor);
   };
-  connections_.emplace(
-      id, std::make_unique<Connection>(services_.loop, tally_, std::move(socket), make, closed));
+  connections_.emplace(id,
+                       std::make_unique<Connection>(services_.loop, tally_, services_.large_inputs,
+                                                    std::move(socket), make, closed));
 }
 
 std::string Entry::misfit_of(SocketType type) const {
@@ -146,7 +150,7 @@ std::unique_ptr<Role> Entry::make_role(Connection& connection, int socket) {
                                          hooks_.worker_silence_max);
     default:
       keep_order_behind_predecessor();
-      return std::make_unique<Sender>(connection, services_.backlog, tally_, publisher_);
+      return std::make_unique<Sender>(connection, tally_, publisher_);
   }
 }
 
@@ -160,6 +164,7 @@ void Entry::resume_senders() {
 }
 
 void Entry::tick() {
+  publisher_.review_backlog();
   if (listener_) listener_->tick();
   if (dialer_) dialer_->tick();
   for (const auto& [id, connection] : connections_) connection->tick();
@@ -168,7 +173,9 @@ void Entry::tick() {
   const bool is_paused_now = is_paused();
   if (is_paused_now && !was_paused_) {
     ++tally_.counters.pauses;
-    tally_.warn("pause", "stopped reading, because 32 MiB wait for the cluster");
+    tally_.warn("pause", "stopped reading, because " +
+                             std::to_string(publisher_.queue().bytes() >> 20) +
+                             " MiB wait for the cluster");
   }
   was_paused_ = is_paused_now;
 }
@@ -221,8 +228,9 @@ void Entry::finish() {
 // --- the report ---------------------------------------------------------------------------------
 
 bool Entry::is_paused() const {
-  return services_.backlog.is_full() &&
-         (!publisher_.queue().empty() || has_connections(Side::senders));
+  const PublishQueue& queue = publisher_.queue();
+  return publisher_.backlog().is_full() &&
+         services_.loop.now() - queue.oldest() >= kPauseNotedAfter;
 }
 
 EntryReport Entry::report() const {

@@ -24,7 +24,6 @@ class Entry {
   // What an entry needs from its front.
   struct Hooks {
     std::function<bool()> has_room_for_connection;
-    std::function<void()> on_stored;  // The backlog has shrunk.
     Duration worker_silence_max{};
   };
 
@@ -37,7 +36,8 @@ class Entry {
   // Begins to store and to take messages. Idempotent. Precondition: its topic is prepared.
   void start();
   void tick();
-  void resume_senders();
+  // Call it when the limit of the backlogs has risen.
+  void review_backlog() { publisher_.review_backlog(); }
 
   // The steps of a stop. The first drain also ends the accepting of connections.
   void drain(Side side);
@@ -60,6 +60,7 @@ class Entry {
   // Returns why the entry cannot serve this type, or an empty text.
   [[nodiscard]] std::string misfit_of(zmtp::SocketType type) const;
   [[nodiscard]] bool is_paused() const;
+  void resume_senders();
   void keep_order_behind_predecessor();
 
   Services& services_;

@@ -32,6 +32,11 @@ Result<std::shared_ptr<net::LocalGuard>> open_guard(const FrontOptions& options)
   return net::LocalGuard::open(options.local_users, net::LocalGuard::Setting::file_or_option);
 }
 
+bool may_pass(const Error& error) {
+  return client::is_retryable(error.code) || is_lack_of_room(error.reason) ||
+         error.reason == Reason::node_too_old;
+}
+
 class Front {
  public:
   Front(const FrontOptions& options, net::Loop& loop, client::Client& client);
@@ -45,7 +50,6 @@ class Front {
  private:
   void tick();
   void limit_memory();
-  void resume_senders();
   void stop_side(Side side, Instant shut_at, Instant give_up_at);
   [[nodiscard]] std::size_t connection_count() const;
   [[nodiscard]] bool has_stored_all() const;
@@ -59,7 +63,6 @@ class Front {
 
   std::optional<Error> cluster_error_;  // the last word of the ClusterWatch
   std::optional<Revision> heard_revision_;
-  bool was_backlog_full_ = false;
   net::Timer tick_timer_;
   std::uint64_t ticks_ = 0;
 };
@@ -73,21 +76,17 @@ Front::Front(const FrontOptions& options, net::Loop& loop, client::Client& clien
   }
   const Entry::Hooks hooks{
       .has_room_for_connection = [this] { return connection_count() < connections_max_; },
-      .on_stored = [this] { resume_senders(); },
       .worker_silence_max = options.worker_silence_max};
   for (const config::ZeromqEntry& entry : options.entries) {
     entries_.emplace_back(services_, entry, feeds_.at(entry.topic), hooks);
   }
 }
 
-// A cluster that refuses the front ends the start. One that is down or full does not: the front
-// then buffers, and programs lose less than if nothing listened.
+// A cluster that refuses the front ends the start. One that is down, full or too old does not: the
+// front then buffers, and programs lose less than if nothing listened.
 Result<void> Front::open() {
   run_until([this] { return heard_revision_ || cluster_error_; }, services_.loop.now() + 3s);
-  if (cluster_error_ && !client::is_retryable(cluster_error_->code) &&
-      cluster_error_->reason != Reason::data_limit) {
-    return *cluster_error_;
-  }
+  if (cluster_error_ && !may_pass(*cluster_error_)) return *cluster_error_;
   ASSIGN_OR_RETURN(guard, open_guard(options_));
   for (Entry& entry : entries_) RETURN_IF_ERROR(entry.open(options_.lock_folder, guard));
   ASSIGN_OR_RETURN(monitor, Monitor::open(options_.monitor, report(), guard));
@@ -128,12 +127,6 @@ void Front::tick() {
   for (Entry& entry : entries_) entry.tick();
   limit_memory();
   if (++ticks_ % (Monitor::kUpdateInterval / kTickInterval) == 0) monitor_->update(report());
-}
-
-void Front::resume_senders() {
-  const bool is_full = services_.backlog.is_full();
-  if (!std::exchange(was_backlog_full_, is_full) || is_full) return;
-  for (Entry& entry : entries_) entry.resume_senders();
 }
 
 void Front::limit_memory() {
@@ -195,8 +188,9 @@ void Front::stop_side(Side side, Instant shut_at, Instant give_up_at) {
 Result<void> Front::stop() {
   logging::info("stopping");
   const Instant began = services_.loop.now();
-  services_.backlog.double_limit();
-  for (Entry& entry : entries_) entry.resume_senders();
+  // A front that stops needs room for what waits in its sockets.
+  services_.backlogs.limit = 2 * BacklogSum::kBytesMax;
+  for (Entry& entry : entries_) entry.review_backlog();
   stop_side(Side::senders, began + 4s, began + 5s);
   for (Entry& entry : entries_) entry.reset_senders();
   // The subscribers get the last messages that were stored.

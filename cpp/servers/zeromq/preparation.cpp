@@ -5,15 +5,13 @@
 #include "base/logging/log.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "client/bus/message_reads.hpp"
 #include "client/bus/subscribers.hpp"
 #include "client/bus/topic_edits.hpp"
 #include "servers/zeromq/subscribers/since.hpp"
 
 namespace paxledger::zeromq {
 namespace {
-
-// The retention until the topic has a group. Subscribers read older messages from the history.
-constexpr std::uint64_t kMessagesKept = 1000;
 
 Result<void> result_of(const client::Outcome& outcome) {
   if (outcome.ok()) return {};
@@ -25,50 +23,89 @@ Error error_of(const config::ZeromqEntry& entry, Error error) {
   return error;
 }
 
-// The delete changes nothing, but it needs the right to write, and a mirror refuses it.
-std::string survey_of(std::string_view topic) {
-  const kv::TopicKeys keys(topic);
-  const kv::KeyRange messages = keys.messages();
-  const kv::KeyRange groups = kv::KeyRange::of_prefix(keys.groups_prefix());
-  return kv::TransactionWriter()
-      .then({.keys = {keys.retention_key()}})
-      .then({.keys = {keys.until_acked_key()}})
-      .then({.keys = kv::Keys::of(messages), .keys_only = true, .limit = 1})
-      .then({.keys = kv::Keys::of(groups), .keys_only = true, .limit = 1})
-      .then({.kind = kv::Step::Kind::remove, .keys = {std::string(topic) + "#front/"}})
-      .encode();
+struct FoundTopic {
+  bool is_new = false;
+  bool has_reader = false;
+  bool is_transient = false;
+  bool is_default = false;  // its retention
+  bool keeps_all = false;
+  // The revision of a retention that a front of 0.6.0 may have chosen, and that nobody has set
+  // since the upgrade.
+  std::optional<Revision> former_default;
+};
+
+// The nodes answer this only for a topic whose messages are runs.
+Result<void> await_conversion(client::Client& client, const std::string& topic) {
+  const kv::MessageQuery query{.topic = topic, .kept_through = kv::kNumberMax, .count_max = 0};
+  const auto read = client::await<Result<client::LoadedMessages>>([&](const auto& done) {
+    spawn(client::read_messages(client::AsyncCalls(client), query, Duration::zero(), {}), done);
+  });
+  if (!read) return read.error();
+  return {};
 }
 
-Result<void> choose_retention(client::Client& client, const std::string& topic, bool has_group) {
+// The delete changes nothing, but it needs the right to write, and a mirror refuses it.
+std::string survey_of(const kv::TopicKeys& topic) {
+  kv::TransactionWriter writer;
+  for (const std::string& key : {topic.retention_key(), topic.until_acked_key(),
+                                 topic.transient_key(), topic.former_default_key()}) {
+    writer.then({.keys = {key}});
+  }
+  for (const std::string& prefix :
+       {topic.prefix, topic.groups_prefix(), topic.subscribers_prefix()})
+    writer.then(
+        {.keys = kv::Keys::of(kv::KeyRange::of_prefix(prefix)), .keys_only = true, .limit = 1});
+  const std::string counters = std::string(kv::topic_of(topic.prefix)) + "#front/";
+  return writer.then({.kind = kv::Step::Kind::remove, .keys = {counters}}).encode();
+}
+
+Result<FoundTopic> find_topic(client::Client& client, const kv::TopicKeys& topic) {
   const std::string survey = survey_of(topic);
   const client::Outcome outcome = client.commit(survey).get();
   RETURN_IF_ERROR(result_of(outcome));
-  ASSIGN_OR_RETURN(found, kv::decode_results(survey, outcome.value.view()));
+  ASSIGN_OR_RETURN(read, kv::decode_results(survey, outcome.value.view()));
 
-  const auto is_empty = [](const kv::StepResult& step) { return step.entries.empty(); };
-  if (std::ranges::all_of(found.results, is_empty)) {
-    const client::Topic fresh(topic);
-    return result_of(client::await([&](const auto& done) {
-      if (has_group) return client::change_retention(client, fresh, {.until_acked = true}, done);
-      return client::set_provisional_retention(client, fresh, kMessagesKept, done);
-    }));
+  enum Step : std::uint8_t { retention, until_acked, transient, mark, any_key, group, subscriber };
+  const auto has = [&read](Step step) { return !read.results[step].entries.empty(); };
+  FoundTopic found{.is_new = !has(any_key),
+                   .has_reader = has(group) || has(subscriber),
+                   .is_transient = has(transient),
+                   .is_default = !has(retention) && !has(until_acked)};
+  for (const kv::Entry& entry : read.results[retention].decode_entries()) {
+    found.keeps_all = !has(until_acked) && entry.value == kv::Retention().encode();
+    if (has(mark) && entry.revision < read.results[mark].decode_entries().front().revision)
+      found.former_default = entry.revision;
   }
+  return found;
+}
 
-  bool has_limit = !is_empty(found.results[1]);
-  for (const kv::Entry& entry : found.results[0].decode_entries()) {
-    const Result<kv::Retention> retention = kv::Retention::parse(entry.value);
-    has_limit = has_limit || (retention && (retention->keep > 0 || retention->keep_for_ms > 0));
+Result<void> mark_transient(client::Client& client, const kv::TopicKeys& topic,
+                            const FoundTopic& found) {
+  using enum kv::Step::Kind;
+  kv::TransactionWriter writer;
+  if (found.former_default) {
+    writer.when({.keys = {topic.retention_key()}, .number = found.former_default->value()})
+        .then({remove, {topic.retention_key()}})
+        .then({remove, {topic.former_default_key()}});
   }
-  if (!has_limit) {
-    logging::warn("the topic {} grows without a limit; `paxledger topic {} {}` gives it one",
-                  printable(topic), shell_word(printable(topic, topic.size())),
-                  has_group || !is_empty(found.results[3]) ? "--until-acked" : "--keep 1000");
+  writer.then({put, {topic.transient_key()}, "true"});
+  RETURN_IF_ERROR(result_of(client.commit(writer.encode()).get()));
+  if (found.former_default) {
+    logging::info("the topic {} now has the default retention, in place of the newest 1000",
+                  printable(kv::topic_of(topic.prefix)));
   }
   return {};
 }
 
+void warn_of_growth(const std::string& topic, const FoundTopic& found) {
+  const bool can_finish = found.has_reader || found.is_transient;
+  if (!found.keeps_all && (!found.is_default || can_finish)) return;
+  logging::warn("the topic {} grows until it is full; `paxledger topic {} {}` gives it a limit",
+                printable(topic), shell_word(printable(topic, topic.size())),
+                can_finish ? "--keep-default" : "--keep 1000");
+}
+
 Result<void> create_reader(client::Client& client, const config::ZeromqEntry& entry) {
-  if (entry.group.empty() && entry.subscriber.empty()) return {};
   const auto create = [&](const client::SubscriberStart& start) {
     return result_of(client::await([&](const auto& done) {
       if (entry.group.empty()) {
@@ -89,30 +126,33 @@ Result<void> create_reader(client::Client& client, const config::ZeromqEntry& en
 
 Result<void> prepare_topic(client::Client& client, const std::string& topic,
                            const std::vector<config::ZeromqEntry>& entries) {
-  const bool has_group = std::ranges::any_of(entries, [&](const config::ZeromqEntry& entry) {
-    return entry.topic == topic && !entry.group.empty();
-  });
-  bool has_retention = false;
-  for (const config::ZeromqEntry& entry : entries) {
-    if (entry.topic != topic) continue;
-    if (!std::exchange(has_retention, true)) {
-      const Result<void> chosen = choose_retention(client, topic, has_group);
-      if (!chosen) return error_of(entry, chosen.error());
-    }
-    // A full cluster must not keep the workers from making room. The first reader tries again.
-    const Result<void> created = create_reader(client, entry);
-    if (!created && created.error().reason != Reason::data_limit)
-      return error_of(entry, created.error());
-  }
-  return {};
-}
+  const auto& first = *std::ranges::find(entries, topic, &config::ZeromqEntry::topic);
+  const kv::TopicKeys keys(topic);
+  if (const Result<void> converted = await_conversion(client, topic); !converted)
+    return error_of(first, converted.error());
+  Result<FoundTopic> found = find_topic(client, keys);
+  if (!found) return error_of(first, found.error());
 
-Result<bool> review_retention(client::Client& client, const std::string& topic) {
-  return client::await<Result<bool>>([&](const auto& done) {
-    spawn(
-        client::review_provisional_retention(client::AsyncCalls(client), kv::TopicKeys(topic), {}),
-        done);
-  });
+  for (const config::ZeromqEntry& entry : entries) {
+    if (entry.topic != topic || (entry.group.empty() && entry.subscriber.empty())) continue;
+    const Result<void> created = create_reader(client, entry);
+    // A full cluster must not keep the workers from making room. The first reader tries again.
+    // Until then, no message may count as finished.
+    if (!created && is_lack_of_room(created.error().reason)) {
+      found->is_new = false;
+      found->former_default.reset();
+    } else if (!created) {
+      return error_of(entry, created.error());
+    }
+    found->has_reader = true;
+  }
+  if (!found->is_new && !found->former_default) {
+    warn_of_growth(topic, *found);
+    return {};
+  }
+  const Result<void> marked = mark_transient(client, keys, *found);
+  if (marked || (found->has_reader && is_lack_of_room(marked.error().reason))) return {};
+  return error_of(first, marked.error());
 }
 
 }  // namespace paxledger::zeromq

@@ -8,15 +8,11 @@
 
 namespace paxledger::zeromq {
 
-// Gives the topic a retention if it is new, and creates the groups and subscribers that the entries
-// name for it. That also shows whether the front may write. It blocks, and may be repeated.
+// Creates the groups and subscribers that the entries name for the topic, and marks a new topic as
+// transient (core/kv/topics/finished.hpp). That also shows whether the front may write. It blocks,
+// and may be repeated.
 // Errors: those of the cluster; the message names an entry.
 [[nodiscard]] Result<void> prepare_topic(client::Client& client, const std::string& topic,
                                          const std::vector<config::ZeromqEntry>& entries);
-
-// Replaces the provisional retention (topic_edits.hpp) if the topic has a group. The client that
-// adds a group does that too, unless it is of version 0.6.0, or fails in between. Returns whether
-// the retention is still provisional. It blocks.
-[[nodiscard]] Result<bool> review_retention(client::Client& client, const std::string& topic);
 
 }  // namespace paxledger::zeromq

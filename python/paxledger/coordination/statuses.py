@@ -51,6 +51,7 @@ class GroupStatus:
         delayed: The number of messages that wait for the end of a backoff.
         dead: The number of dead letters.
         oldest_age: Seconds since the oldest one that is not dead was published, or None.
+        is_blocked: Whether it gets no new messages, because too many retries and dead letters wait.
 
     Example:
         >>> _ = db.topic("calls").add_group("support"), db.topic("calls").publish("help")
@@ -64,6 +65,7 @@ class GroupStatus:
     delayed: int
     dead: int
     oldest_age: float | None
+    is_blocked: bool = False
 
 
 @dataclass(frozen=True)
@@ -106,6 +108,9 @@ class TopicStatus:
         retention: The arguments of `Topic.retain`.
         groups: Its consumer groups by their names.
         subscribers: Its named subscribers by their names.
+        bytes: The size of the messages that it keeps.
+        lost: How many messages its retention has deleted before a group had acknowledged them.
+        is_default: Whether it has the default retention. `retention` then has no rule.
 
     Example:
         >>> db.topic("logs").retain(count=100)
@@ -118,18 +123,23 @@ class TopicStatus:
     retention: dict[str, Any]
     groups: dict[Any, GroupStatus]
     subscribers: dict[Any, SubscriberStatus] = field(default_factory=lambda: Statuses("subscriber"))
+    bytes: int = 0
+    lost: int = 0
+    is_default: bool = False
 
 
 def topics_of(like: Key, outcome: Outcome) -> Statuses[TopicStatus]:
     """Return the topics of an outcome without their subscribers. Names have the type of `like`."""
     topics: Statuses[TopicStatus] = Statuses("topic")
-    for name, messages, delayed, count, age_ms, until_acked, groups in outcome.value:
+    for name, messages, delayed, count, age_ms, until_acked, groups, *rest in outcome.value:
         named = ((key_like(like, group), GroupStatus(*counts)) for group, *counts in groups)
         topics[key_like(like, name)] = TopicStatus(
             messages,
             delayed,
             {"count": count or None, "age": age_ms / 1000 or None, "until_acked": until_acked},
             Statuses("group", named),
+            Statuses("subscriber"),
+            *rest,
         )
     return topics
 

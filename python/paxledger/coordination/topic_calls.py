@@ -22,7 +22,7 @@ from paxledger.coordination.replies import await_reply
 from paxledger.coordination.statuses import GroupStatus, Statuses, topics_of
 from paxledger.coordination.subscribers import SubscriberCalls
 from paxledger.errors import Error, ReplyTimeout, Timeout
-from paxledger.transport.arguments import U64_MAX, Key, decode_value, encode_value
+from paxledger.transport.arguments import U64_MAX, Key, decode_value, encode_message, timeout_of
 from paxledger.transport.calls import Caller, its_count, its_revision, succeeded
 from paxledger.transport.connection import whole
 from paxledger.transport.styles import streams, waits
@@ -59,15 +59,16 @@ class BaseTopic(SubscriberCalls):
         """Add a message, once, and return its revision. Raises as `Client.put`.
 
         Args:
-            value: What the codec can encode.
-            delay: Seconds until it is delivered. It gets another number then.
+            value: What the codec can encode, in up to 64 MiB.
+            delay: Seconds until it is delivered. It gets another number then, and must be below
+                2 MiB.
             id: A key for deduplication. If a message with this id was published within `id_ttl`,
                 this one is dropped, and the result is the revision of the first.
             id_ttl: Seconds for which the id is remembered.
             guard: See `Client.put`.
-            timeout: Seconds.
+            timeout: Seconds; for a message above 2 MiB, for each MiB of it.
         """
-        data = encode_value(self._codec, self.name, value)
+        data = encode_message(self._codec, self.name, value)
         terms = *publish_terms(delay, id, id_ttl), guards_of(self._client, guard)
         send = partial(self._core.publish, self._client._core, data, *terms)
         return int(
@@ -83,32 +84,41 @@ class BaseTopic(SubscriberCalls):
         guard: Guard = ENCLOSING,
         timeout: float | None = None,
     ) -> Steps[int]:
-        """Add any number of messages in their order, up to 1,000 at a time, and return that number.
+        """Add any number of messages in their order, and return that number.
+
+        They go in batches of up to 4,000, several at a time. `timeout` applies to each batch.
 
         Raises:
             Error: As `publish`. The first `.written` were published; after a Timeout, maybe more.
         """
         if isinstance(values, (str, bytes, Mapping)):
             raise TypeError("values must be a list of messages; publish() adds one")
-        pause = delay_ms(delay or 0)
-        batch = _core.MessageBatch()
-        written = 0
-        encoded = (encode_value(self._codec, self.name, value) for value in values)
-        send = partial(batch.send, self._client._core, guards_of(self._client, guard))
+        terms = delay_ms(delay or 0), guards_of(self._client, guard), timeout_of(timeout)
+        stream = _core.PublishStream(self._client._core, self._core, *terms)
         try:
-            data = next(encoded, None)
             with self._client._as_one_write():
-                while data is not None:
-                    while data is not None and batch.add(self._core, data, pause):
-                        data = next(encoded, None)
-                    count = batch.size()
-                    yield self._client._write_call("publish", self.name, send, succeeded, timeout)
-                    written += count
+                bad_input = yield from self._add_all(stream, values)
+                yield self._client._write_call("publish", self.name, stream.when_written, succeeded)
+                if bad_input is not None:
+                    raise bad_input
         except Error as error:
-            error.written = written
-            error.message += f" (the first {written} messages were published before)"
+            error.written = stream.written()
+            error.message += f" (the first {error.written} messages were published before)"
             raise
-        return written
+        return stream.written()
+
+    def _add_all(
+        self, stream: _core.PublishStream, values: Iterable[Any]
+    ) -> Steps[Exception | None]:
+        """Add the values to the stream. Return the exception of a bad one, or of their iterator."""
+        encoded = (encode_message(self._codec, self.name, value) for value in values)
+        while True:
+            try:
+                if all(map(stream.add, encoded)):
+                    return None
+            except Exception as failure:
+                return failure
+            yield self._client._write_call("publish", self.name, stream.when_room, succeeded)
 
     @waits
     def request(
@@ -258,7 +268,12 @@ class BaseTopic(SubscriberCalls):
 
     @waits
     def retain(
-        self, *, count: int | None = None, age: Ttl | None = None, until_acked: bool = False
+        self,
+        *,
+        count: int | None = None,
+        age: Ttl | None = None,
+        until_acked: bool = False,
+        default: bool = False,
     ) -> Steps[None]:
         """Set which messages the topic keeps; without arguments, all. Each rule deletes by itself.
 
@@ -266,19 +281,23 @@ class BaseTopic(SubscriberCalls):
             count: Keep this many of the newest messages, and at times a sixteenth more.
             age: Keep each message that is published from now on for this many seconds.
             until_acked: Keep each message until every group has acknowledged it.
+            default: Return to the retention of a new topic, which excludes the other arguments. It
+                keeps each message until all groups and named subscribers have acknowledged it, and
+                then for as long as there is room.
 
         Raises:
             BadRequest: A count or an age would replace `until_acked`. Call `retain()` first.
         """
         newest = 0 if count is None else whole(count, "count", 1, U64_MAX)
         age_ms = 0 if age is None else ttl_ms(age, "age")
-        send = partial(self._core.retain, self._client._core, newest, age_ms, bool(until_acked))
+        rules = newest, age_ms, bool(until_acked), bool(default)
+        send = partial(self._core.retain, self._client._core, *rules)
         yield self._client._write_call("retain", self.name, send, succeeded)
 
     @waits
     def count(self) -> Steps[int]:
         """Return the number of messages that are kept."""
-        send = partial(self._client._core.count, self._core.message_keys(), 0, None)
+        send = partial(self._core.count, self._client._core)
         return int((yield self._client._read_call("count", self.name, send, its_count)))
 
     @waits

@@ -17,6 +17,8 @@ from paxledger.sizes import (
     COPIED_BYTES_MAX,
     COPIED_KEY_BYTES_MAX,
     KEY_BYTES_MAX,
+    MESSAGE_BYTES_MAX,
+    VALUE_BYTES_MAX,
     least_bytes,
     too_large,
 )
@@ -83,11 +85,11 @@ def missing(key: Key) -> NotFound:
     return NotFound(f"key {named(key)} does not exist")
 
 
-def encode_value(codec: Codec, key: Key, value: Any) -> bytes:
-    """Return what the codec makes of a value. Raises CodecError, TooLarge."""
-    is_small = type(value) in (bytes, str) and len(value) <= COPIED_BYTES_MAX  # the fast path
-    if not is_small and (size := least_encoded_bytes(codec, value)) > COPIED_BYTES_MAX:
-        raise too_large(f"the value of {named(key)}", size)
+def encode_value(codec: Codec, key: Key, value: Any, most: int = COPIED_BYTES_MAX) -> bytes:
+    """Return what the codec makes of a value. Raises CodecError, and TooLarge above `most`."""
+    is_small = type(value) in (bytes, str) and len(value) <= most  # the fast path
+    if not is_small and (size := least_encoded_bytes(codec, value)) > most:
+        raise _too_large_value(key, size, most)
     try:
         data = codec.encode(value)
     except (Error, MemoryError):
@@ -101,9 +103,20 @@ def encode_value(codec: Codec, key: Key, value: Any) -> bytes:
         raise UnsupportedType(
             f"encode() of codec {name_of(codec)!r} returned {type(data).__qualname__}, not bytes"
         )
-    if len(data) > COPIED_BYTES_MAX:
-        raise too_large(f"the value of {named(key)}", len(data))
+    if len(data) > most:
+        raise _too_large_value(key, len(data), most)
     return data
+
+
+def encode_message(codec: Codec, topic: Key, value: Any) -> bytes:
+    """Return what the codec makes of a message. Raises CodecError, TooLarge."""
+    return encode_value(codec, topic, value, MESSAGE_BYTES_MAX)
+
+
+def _too_large_value(key: Key, size: int, most: int) -> Error:
+    if most == MESSAGE_BYTES_MAX:
+        return too_large(f"the message for {named(key)}", size, most)
+    return too_large(f"the value of {named(key)}", size, VALUE_BYTES_MAX)
 
 
 def decode_value(codec: Codec, key: Key, data: bytes) -> Any:

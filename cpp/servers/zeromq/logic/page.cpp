@@ -44,12 +44,24 @@ Page::Selection Page::select(Revision place, const PrefixSet& prefixes) const {
   }
 
   const std::string_view all = bytes_.view();
-  std::string bytes;
+  std::vector<const Message*> matching;
+  std::size_t size = 0;
   for (const Message& message : rest) {
     if (!prefixes.matches(all.substr(message.first_frame, message.first_frame_bytes))) continue;
     selection.numbers.push_back(message.number);
-    bytes += all.substr(message.begin, message.end - message.begin);
+    matching.push_back(&message);
+    size += message.end - message.begin;
   }
+  if (matching.empty()) return selection;
+  // Subscribers share the bytes of neighbours, and so those of a large message.
+  if (matching.back()->end - matching.front()->begin == size) {
+    selection.bytes = bytes_.slice(matching.front()->begin, size);
+    return selection;
+  }
+  std::string bytes;
+  bytes.reserve(size);
+  for (const Message* const each : matching)
+    bytes += all.substr(each->begin, each->end - each->begin);
   selection.bytes = SharedBytes(std::move(bytes));
   return selection;
 }

@@ -5,17 +5,10 @@
 namespace paxledger::zeromq {
 namespace {
 
-constexpr std::size_t kBatchBytesMax = std::size_t{512} << 10;  // One message may be larger.
-constexpr std::size_t kCallbackBytes = 128;                     // what a callback counts as
+constexpr std::size_t kOverheadBytes = 4;    // what a message counts as, beside its value
+constexpr std::size_t kCallbackBytes = 128;  // what a callback counts as
 // The counter of a front that has crashed is deleted after this time.
 constexpr std::uint64_t kCounterTtlMs = std::uint64_t{7} * 24 * 3600 * 1000;
-
-// Returns what a publication takes beside its value.
-std::size_t publication_overhead(std::string_view topic_prefix) {
-  std::string bytes;
-  kv::Publication{.topic = topic_prefix}.append_to(bytes);
-  return bytes.size();
-}
 
 // The value always has the same size, as the cursor of a group does.
 std::string counter_value(std::uint64_t count) {
@@ -25,10 +18,7 @@ std::string counter_value(std::uint64_t count) {
 }  // namespace
 
 PublishQueue::PublishQueue(std::string_view topic, std::uint64_t id)
-    : topic_(topic),
-      topic_prefix_(kv::TopicKeys(topic).prefix),
-      id_(id),
-      transaction_bytes_max_(transaction_of(1, 2).size()) {}
+    : topic_(topic), topic_prefix_(kv::TopicKeys(topic).prefix), id_(id) {}
 
 std::string PublishQueue::counter_key() const {
   return kv::with_number(topic_ + "#front/", Revision(id_));
@@ -48,46 +38,73 @@ std::string PublishQueue::transaction_of(std::uint64_t begin, std::uint64_t end)
       .encode();
 }
 
-std::size_t PublishQueue::value_bytes_max() const {
-  return kv::kValueBytesMax - transaction_bytes_max_ - publication_overhead(topic_prefix_);
-}
-
 std::size_t PublishQueue::count() const {
   std::size_t count = 0;
   for (const Batch& batch : batches_) count += batch.count;
   return count;
 }
 
-void PublishQueue::open_batch(Instant now) {
+PublishQueue::Batch& PublishQueue::open_batch(Instant now) {
   if (!batches_.empty()) batches_.back().is_closed = true;
-  Batch& batch = batches_.emplace_back(Batch{.since = now});
-  if (!spare_bodies_.empty()) {
-    batch.body = std::move(spare_bodies_.back());
-    spare_bodies_.pop_back();
+  return batches_.emplace_back(Batch{.since = now});
+}
+
+void PublishQueue::count_added(std::size_t bytes, Stored stored) {
+  Batch& batch = batches_.back();
+  if (stored) {
+    bytes += kCallbackBytes;
+    batch.callbacks.emplace_back(batch.count, std::move(stored));
   }
-  batch.body.assign(transaction_bytes_max_, '\0');
+  batch.bytes += bytes;
+  bytes_ += bytes;
+  if (++batch.count == kv::kBatchMessagesMax) batch.is_closed = true;
 }
 
 void PublishQueue::add(std::string_view value, Instant now, Stored stored) {
-  if (batches_.empty() || batches_.back().is_closed ||
-      batches_.back().body.size() + value.size() > kBatchBytesMax) {
-    open_batch(now);
+  const kv::Publication message{.topic = topic_prefix_, .value = value};
+  if (batches_.empty() || batches_.back().is_closed || !batches_.back().messages.add(message)) {
+    Batch& batch = open_batch(now);
+    if (!spares_.empty()) {
+      batch.messages = std::move(spares_.back());
+      spares_.pop_back();
+    }
+    std::ignore = batch.messages.add(message);
   }
-  Batch& batch = batches_.back();
-  const std::size_t size_before = batch.body.size();
-  kv::Publication{.topic = topic_prefix_, .value = value}.append_to(batch.body);
-  invariant(batch.body.size() <= kv::kValueBytesMax, "a batch fits into a command");
+  count_added(value.size() + kOverheadBytes, std::move(stored));
+}
 
-  const std::size_t added = batch.body.size() - size_before + (stored ? kCallbackBytes : 0);
-  batch.bytes += added;
-  bytes_ += added;
-  if (stored) batch.callbacks.emplace_back(batch.count, std::move(stored));
-  if (++batch.count == kv::kMessagesAtOnceMax) batch.is_closed = true;
+void PublishQueue::add_large(SharedBytes value, Instant now, Stored stored) {
+  Batch& batch = open_batch(now);
+  batch.large = std::move(value);
+  batch.is_closed = true;
+  count_added(batch.large.size() + kOverheadBytes, std::move(stored));
+}
+
+SharedBytes PublishQueue::awaited_upload() const {
+  if (must_resend_ || sent_ == batches_.size() || batches_[sent_].messages.size() > 0) return {};
+  return batches_[sent_].large;
+}
+
+void PublishQueue::set_manifest(const SharedBytes& value, std::string_view manifest) {
+  for (Batch& batch : batches_) {
+    if (batch.large.view().data() != value.view().data()) continue;
+    batch.messages.clear();
+    std::ignore = batch.messages.add({.topic = topic_prefix_, .value = manifest, .is_large = true});
+  }
+}
+
+void PublishQueue::forget_manifest(const Attempt& attempt) {
+  std::uint64_t end = confirmed_;
+  for (Batch& batch : batches_) {
+    end += batch.count;
+    if (end == attempt.end && !batch.large.empty()) batch.messages.clear();
+  }
 }
 
 // While a batch is under way, the next one collects messages until it is full.
 bool PublishQueue::may_send_next() const {
-  if (must_resend_ || sent_ == batches_.size()) return false;
+  if (must_resend_ || sent_ == batches_.size() || batches_[sent_].messages.size() == 0)
+    return false;
   if (sent_ == 0) return true;
   return !is_retrying_ && sent_ < kBatchesUnderWayMax && batches_[sent_].is_closed &&
          batches_[sent_ - 1].callbacks.empty();
@@ -110,12 +127,8 @@ std::optional<PublishQueue::Command> PublishQueue::next() {
   Batch& batch = batches_[sent_++];
   ++under_way_;
   batch.is_closed = true;
-  const std::string transaction = transaction_of(begin, begin + batch.count);
-  invariant(transaction.size() <= transaction_bytes_max_, "a transaction fits into its room");
-  const std::size_t start = transaction_bytes_max_ - transaction.size();
-  batch.body.replace(start, transaction.size(), transaction);
-  return Command{{begin + batch.count, confirmed_},
-                 {std::string_view(batch.body).substr(start), transaction.size()}};
+  const std::uint64_t end = begin + batch.count;
+  return Command{{end, confirmed_}, batch.messages.writer().encode(transaction_of(begin, end))};
 }
 
 std::optional<PublishQueue::Counter> PublishQueue::counter_in(const Attempt& attempt,
@@ -163,21 +176,18 @@ void PublishQueue::confirm(const Counter& counter) {
     bytes_ -= batch.bytes;
     for (const auto& [index, callback] : batch.callbacks) callback(Revision(first_number + index));
     // Only a queue with a backlog keeps spare memory.
-    if (spare_bodies_.size() < kBatchesUnderWayMax) spare_bodies_.push_back(std::move(batch.body));
-    if (batches_.empty()) spare_bodies_.clear();
+    batch.messages.clear();
+    if (spares_.size() < kBatchesUnderWayMax) spares_.push_back(std::move(batch.messages));
+    if (batches_.empty()) spares_.clear();
   }
 }
 
 bool PublishQueue::split_first() {
   if (under_way_ > 0 || batches_.empty() || batches_.front().count < 2) return false;
   Batch& rest = batches_.front();
-  Batch half{.count = rest.count / 2, .since = rest.since, .is_closed = true};
-  ByteReader list(std::string_view(rest.body).substr(transaction_bytes_max_));
-  for (std::size_t i = 0; i < half.count; ++i) kv::Publication::read(list);
-  half.body = rest.body.substr(0, rest.body.size() - list.rest().size());
-  half.bytes = half.body.size() - transaction_bytes_max_;
-
-  rest.body.erase(transaction_bytes_max_, half.bytes);
+  Batch half{.messages = rest.messages.take_first_half(), .since = rest.since, .is_closed = true};
+  half.count = half.messages.size();
+  half.bytes = std::min(half.messages.bytes(), rest.bytes);
   rest.count -= half.count;
   rest.bytes -= half.bytes;
   for (auto& [index, callback] : std::exchange(rest.callbacks, {})) {

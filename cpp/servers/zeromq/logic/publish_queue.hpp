@@ -11,6 +11,9 @@
 // command's messages. So a batch whose numbers somebody waits for is never followed by another one
 // until it is confirmed.
 //
+// A large message is a batch of its own. Its command has the manifest, so it waits until the owner
+// of the queue has stored the parts (client/bus/upload.hpp).
+//
 // Invariants:
 //  1. The batches have the messages after the first `confirmed_`.
 //  2. A batch that was sent may be split, but never grows. So the counter stops between batches.
@@ -25,7 +28,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "core/kv/topics/commands.hpp"
+#include "client/bus/message_batch.hpp"
 
 namespace paxledger::zeromq {
 
@@ -42,7 +45,7 @@ class PublishQueue {
   };
   struct Command {
     Attempt attempt;
-    kv::Publish publish;  // valid until the next call
+    std::string body;  // of a kv::Append
   };
   // The counter as a command has left or found it. A missing key counts 0.
   struct Counter {
@@ -53,10 +56,17 @@ class PublishQueue {
   // No other queue may ever have had this `id`.
   PublishQueue(std::string_view topic, std::uint64_t id);
 
-  // Returns the size of the largest value that fits into a command.
-  [[nodiscard]] std::size_t value_bytes_max() const;
-  // Precondition: the value fits. `stored` may be empty; callbacks run in the order of the values.
+  // `stored` may be empty; callbacks run in the order of the values.
+  // Precondition: !client::needs_upload(value.size()).
   void add(std::string_view value, Instant now, Stored stored = {});
+  void add_large(SharedBytes value, Instant now, Stored stored = {});
+
+  // Returns the large message that is the next to be sent, if it has no manifest. Else it is empty.
+  [[nodiscard]] SharedBytes awaited_upload() const;
+  // Does nothing if that message is confirmed meanwhile.
+  void set_manifest(const SharedBytes& value, std::string_view manifest);
+  // The cluster has lost a part of that attempt's message. Call it before on_answer().
+  void forget_manifest(const Attempt& attempt);
 
   // Returns the next command to send now, if there is one.
   [[nodiscard]] std::optional<Command> next();
@@ -80,7 +90,8 @@ class PublishQueue {
 
  private:
   struct Batch {
-    std::string body;  // room for the transaction, and then the publications
+    client::MessageBatch messages;  // empty while a large message has no manifest
+    SharedBytes large;
     std::size_t count = 0;
     std::size_t bytes = 0;                                  // its share of `bytes_`
     std::vector<std::pair<std::size_t, Stored>> callbacks;  // with the index of the message
@@ -90,17 +101,18 @@ class PublishQueue {
 
   [[nodiscard]] std::string transaction_of(std::uint64_t begin, std::uint64_t end) const;
   [[nodiscard]] bool may_send_next() const;
-  void open_batch(Instant now);
+  Batch& open_batch(Instant now);
+  // Counts the message that the last batch has just got.
+  void count_added(std::size_t bytes, Stored stored);
   [[nodiscard]] bool is_between_batches(std::uint64_t count) const;
   void confirm(const Counter& counter);
 
   const std::string topic_;
   const std::string topic_prefix_;
   std::uint64_t id_;
-  const std::size_t transaction_bytes_max_;
 
   std::deque<Batch> batches_;
-  std::vector<std::string> spare_bodies_;  // Reusing them saves the page faults of new memory.
+  std::vector<client::MessageBatch> spares_;  // Reusing them saves the page faults of new memory.
   std::size_t bytes_ = 0;
   std::uint64_t confirmed_ = 0;  // messages
   std::size_t sent_ = 0;         // the first batches, which were sent in this round

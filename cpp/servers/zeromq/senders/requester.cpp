@@ -33,7 +33,7 @@ Requester::~Requester() {
 
 bool Requester::accepts_input() const {
   const std::size_t unanswered = replies_ ? unstored_.size() + at_workers_.size() : 0;
-  return !services_.backlog.is_full() && unanswered < kRequestsMax;
+  return !publisher_.backlog().is_full() && unanswered < kRequestsMax;
 }
 
 void Requester::on_event(zmtp::Event event, const zmtp::Decoder& decoder) {
@@ -47,10 +47,10 @@ void Requester::on_event(zmtp::Event event, const zmtp::Decoder& decoder) {
   held_bytes_ += sizeof(Request) + request.envelope.size();
 
   std::string buffer;
-  const auto value =
-      value_of(event, frames.subspan(body_at), publisher_.value_bytes_max(), tally_, buffer);
+  const auto value = value_of(event, frames.subspan(body_at), kv::kMessageBytesMax, tally_, buffer);
   if (value) {
-    publisher_.add(*value, callbacks_.guarded([this](Revision number) { on_stored(number); }));
+    publisher_.add(*value, buffer,
+                   callbacks_.guarded([this](Revision number) { on_stored(number); }));
   } else {
     request.is_refused = true;
     answer_refused();

@@ -17,12 +17,13 @@ std::optional<std::string_view> value_of(zmtp::Event event, zmtp::Frames frames,
   }
   if (size == frames.front().size()) return frames.front();  // A plain frame is stored as it is.
   buffer.clear();
+  buffer.reserve(size);
   recipes::append_frames(buffer, frames);
   return buffer;
 }
 
-Sender::Sender(Connection& connection, const Backlog& backlog, Tally& tally, Publisher& publisher)
-    : connection_(connection), backlog_(backlog), tally_(tally), publisher_(publisher) {
+Sender::Sender(Connection& connection, Tally& tally, Publisher& publisher)
+    : connection_(connection), tally_(tally), publisher_(publisher) {
   const zmtp::Peer& peer = connection.peer();
   if (peer.type != zmtp::SocketType::push)
     zmtp::append_subscription(connection.out(), {}, peer.has_commands);
@@ -30,9 +31,8 @@ Sender::Sender(Connection& connection, const Backlog& backlog, Tally& tally, Pub
 
 void Sender::on_event(zmtp::Event event, const zmtp::Decoder& decoder) {
   if (event != zmtp::Event::message && event != zmtp::Event::too_large) return;
-  const auto value =
-      value_of(event, decoder.frames(), publisher_.value_bytes_max(), tally_, buffer_);
-  if (value) publisher_.add(*value);
+  const auto value = value_of(event, decoder.frames(), kv::kMessageBytesMax, tally_, buffer_);
+  if (value) publisher_.add(*value, buffer_);
 }
 
 void Sender::tick(Instant /*now*/) {

@@ -14,16 +14,15 @@ namespace paxledger::zeromq {
 
 class Sender final : public Role {
  public:
-  Sender(Connection& connection, const Backlog& backlog, Tally& tally, Publisher& publisher);
+  Sender(Connection& connection, Tally& tally, Publisher& publisher);
 
   void on_event(zmtp::Event event, const zmtp::Decoder& decoder) override;
   void tick(Instant now) override;
   void drain() override { connection_.shut_in_gap(); }
-  [[nodiscard]] bool accepts_input() const override { return !backlog_.is_full(); }
+  [[nodiscard]] bool accepts_input() const override { return !publisher_.backlog().is_full(); }
 
  private:
   Connection& connection_;
-  const Backlog& backlog_;
   Tally& tally_;
   Publisher& publisher_;
   std::string buffer_;  // for value_of()

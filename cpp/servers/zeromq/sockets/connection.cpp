@@ -6,7 +6,7 @@
 #include <array>
 #include <cerrno>
 
-#include "core/kv/commands/layout.hpp"
+#include "core/kv/topics/large_messages.hpp"
 #include "core/recipes/frames.hpp"
 #include "servers/zeromq/sockets/stream_socket.hpp"
 
@@ -17,13 +17,15 @@ constexpr Duration kHandshakeTimeMax = std::chrono::seconds(10);
 constexpr Duration kIdleAfter = std::chrono::milliseconds(300);
 constexpr Duration kSilenceAfterShut = std::chrono::milliseconds(300);
 constexpr Duration kTimeAfterShutMax = std::chrono::seconds(2);
+constexpr Duration kStalledAfter = std::chrono::seconds(5);
 constexpr std::size_t kReadBytes = std::size_t{256} << 10;
 // Behind more output than this, a PING gets no PONG. Any bytes satisfy a heartbeat.
 constexpr std::size_t kPongBacklogMax = std::size_t{64} << 10;
 
 // The limits leave room for an envelope. The role checks the rest of a message exactly.
-constexpr zmtp::Limits kDecoderLimits{.message_bytes = kv::kValueBytesMax,
-                                      .frames = recipes::kFramesMax + 32};
+constexpr zmtp::Limits kDecoderLimits{
+    .message_bytes = kv::kMessageBytesMax + (std::size_t{64} << 10),
+    .frames = recipes::kFramesMax + 32};
 
 // A peer with CURVE or PLAIN hangs up when it sees NULL, before it has named its own mechanism. So
 // the front sends only its signature and version until it has the peer's whole greeting.
@@ -37,10 +39,11 @@ std::string own_greeting() {
 
 }  // namespace
 
-Connection::Connection(net::Loop& loop, Tally& tally, os::Descriptor socket, MakeRole make_role,
-                       std::function<void()> closed)
+Connection::Connection(net::Loop& loop, Tally& tally, LargeInputs& large_inputs,
+                       os::Descriptor socket, MakeRole make_role, std::function<void()> closed)
     : loop_(loop),
       tally_(tally),
+      large_inputs_(large_inputs),
       socket_(std::move(socket)),
       make_role_(std::move(make_role)),
       closed_(std::move(closed)),
@@ -51,6 +54,7 @@ Connection::Connection(net::Loop& loop, Tally& tally, os::Descriptor socket, Mak
 }
 
 Connection::~Connection() {
+  large_inputs_.remove(*this);
   if (watched_ != 0) loop_.unwatch(socket_.get());
   socket_ = {};
 }
@@ -67,8 +71,17 @@ void Connection::on_ready(net::Selector::Events events) {
 
 // --- input --------------------------------------------------------------------------------------
 
+bool Connection::may_read() const {
+  return !role_ || (role_->accepts_input() && large_inputs_.may_read(*this));
+}
+
+bool Connection::has_stalled() const {
+  if (!is_open() || (role_ && !role_->accepts_input())) return true;
+  return !is_paused_ && loop_.now() - std::max(read_at_, resumed_at_) >= kStalledAfter;
+}
+
 bool Connection::read() {
-  if (role_ && !role_->accepts_input()) {
+  if (!may_read()) {
     is_paused_ = true;
     wake();
     return false;
@@ -92,6 +105,7 @@ bool Connection::read() {
     if (event == zmtp::Event::none) break;
     handle(event);
   }
+  large_inputs_.update(*this);
   if (wants_shut_) wake();
   return is_open();
 }
@@ -142,7 +156,8 @@ void Connection::refuse_bytes() {
 }
 
 void Connection::resume() {
-  if (!is_paused_ || !role_->accepts_input()) return;
+  if (!is_paused_ || !may_read()) return;
+  resumed_at_ = loop_.now();
   is_paused_ = false;
   wake();
 }

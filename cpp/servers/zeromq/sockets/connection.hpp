@@ -14,6 +14,7 @@
 
 #include "base/os/descriptor.hpp"
 #include "servers/zeromq/callbacks.hpp"
+#include "servers/zeromq/sockets/large_inputs.hpp"
 #include "servers/zeromq/sockets/output_queue.hpp"
 #include "servers/zeromq/sockets/role.hpp"
 #include "servers/zeromq/tally.hpp"
@@ -26,8 +27,8 @@ class Connection final : private net::Loop::Watcher {
   using MakeRole = std::function<std::unique_ptr<Role>(Connection&)>;
 
   // `closed` runs once, in a later step of the loop. It may destroy the connection.
-  Connection(net::Loop& loop, Tally& tally, os::Descriptor socket, MakeRole make_role,
-             std::function<void()> closed);
+  Connection(net::Loop& loop, Tally& tally, LargeInputs& large_inputs, os::Descriptor socket,
+             MakeRole make_role, std::function<void()> closed);
   ~Connection() override;
 
   // Returns the string to which a role appends small output.
@@ -58,10 +59,15 @@ class Connection final : private net::Loop::Watcher {
   [[nodiscard]] bool is_open() const { return socket_.is_open(); }
   [[nodiscard]] bool can_write() const { return is_open() && can_write_; }
   [[nodiscard]] std::size_t output_bytes() const { return output_.size(); }
+  // Returns what has arrived of an unfinished message.
+  [[nodiscard]] std::size_t input_bytes() const { return decoder_.held_bytes(); }
   [[nodiscard]] std::size_t held_bytes() const;
+  // Returns whether its role, or its program, keeps it from finishing that message.
+  [[nodiscard]] bool has_stalled() const;
 
  private:
   void on_ready(net::Selector::Events events) override;
+  [[nodiscard]] bool may_read() const;
   // Returns whether another read may find more.
   bool read();
   void handle(zmtp::Event event);
@@ -75,6 +81,7 @@ class Connection final : private net::Loop::Watcher {
 
   net::Loop& loop_;
   Tally& tally_;
+  LargeInputs& large_inputs_;
   os::Descriptor socket_;
   const MakeRole make_role_;
   const std::function<void()> closed_;
@@ -85,6 +92,7 @@ class Connection final : private net::Loop::Watcher {
   OutputQueue output_;
   net::Selector::Events watched_ = 0;
   Instant read_at_;
+  Instant resumed_at_;
   std::optional<Instant> shut_at_;
   bool has_greeted_ = false;
   bool is_paused_ = false;

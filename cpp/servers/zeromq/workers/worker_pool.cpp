@@ -46,7 +46,7 @@ std::size_t WorkerPool::room() const {
 
 void WorkerPool::fill() {
   if (!is_started_ || fetch_ || pause_.is_pending()) return;
-  const std::size_t count = std::min<std::size_t>(room(), kv::kMessagesAtOnceMax);
+  const std::size_t count = std::min<std::size_t>(room(), kv::kBatchMessagesMax);
   if (count == 0) return;
   if (!member_)
     member_ = client::Member::open(services_.client, entry_.topic, entry_.group, settings_);

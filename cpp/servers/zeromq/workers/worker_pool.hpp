@@ -30,7 +30,7 @@ class WorkerPool {
   WorkerPool(Services& services, Tally& tally, const config::ZeromqEntry& entry,
              std::uint32_t attempts_max);
 
-  // Until this is called, it takes nothing. The topic needs its retention before it gets a group.
+  // Until this is called, it takes nothing. The topic must be prepared first.
   void start();
   void add(Worker& worker);
   void remove(Worker& worker);

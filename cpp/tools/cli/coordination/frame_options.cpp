@@ -1,5 +1,6 @@
 #include "tools/cli/coordination/frame_options.hpp"
 
+#include "core/kv/topics/large_messages.hpp"
 #include "core/recipes/frames.hpp"
 #include "tools/cli/keys/key_options.hpp"
 #include "tools/cli/keys/value_output.hpp"
@@ -7,7 +8,7 @@
 namespace paxledger::cli {
 
 Result<std::string> MessageInput::read() const {
-  if (frames.empty()) return value_or_input(value.value_or(""));
+  if (frames.empty()) return value_or_input(value.value_or(""), kv::kMessageBytesMax);
   if (frames.size() > recipes::kFramesMax) {
     return Error{ErrorCode::configuration, "--frame: a message has at most 1000 frames"};
   }

@@ -1,5 +1,6 @@
 // publish and subscribe.
 #include <fmt/format.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include <cstring>
@@ -7,6 +8,7 @@
 
 #include "base/os/text_file.hpp"
 #include "base/try.hpp"
+#include "client/bus/publish_stream.hpp"
 #include "client/bus/subscription.hpp"
 #include "tools/cli/coordination/frame_options.hpp"
 #include "tools/cli/coordination/output_reader.hpp"
@@ -37,39 +39,56 @@ struct SubscribeArguments : TopicArguments {
   bool has_ttl = false;
 };
 
-// Publishes what has arrived before it reads more, so that it can follow a pipe.
-client::Outcome publish_lines(client::Client& client, kv::Publication message,
-                              std::uint64_t& count) {
+bool has_waiting_input() {
+  pollfd input{.fd = STDIN_FILENO, .events = POLLIN};
+  return ::poll(&input, 1, 0) > 0;
+}
+
+// Adds the lines of standard input, until that ends or the stream fails. Before it waits for input,
+// it waits for the lines that it has, so that it follows a pipe, and notices a failure.
+Result<void> add_lines(client::PublishStream& stream) {
+  const auto has_room = [&stream] {
+    return client::await([&](const auto& done) { stream.when_room(done); }).ok();
+  };
   os::TextDecoder decoder;
   std::string piece(std::size_t{256} << 10, '\0');
-  std::string text;
+  std::string text;  // the beginning of a line
   for (ssize_t size = 1; size > 0;) {
+    if (!has_waiting_input() &&
+        !client::await([&](const auto& done) { stream.when_written(done); }).ok()) {
+      return {};
+    }
     size = ::read(STDIN_FILENO, piece.data(), piece.size());
     if (size < 0)
-      return client::Outcome::of(
-          {ErrorCode::io, fmt::format("cannot read standard input: {}", std::strerror(errno))});
+      return Error{ErrorCode::io,
+                   fmt::format("cannot read standard input: {}", std::strerror(errno))};
+    const std::size_t searched = text.size();
     text += decoder.add({piece.data(), static_cast<std::size_t>(size)}, size == 0);
     if (size == 0) text += '\n';
     std::string_view rest = text;
-    while (rest.find('\n') != std::string::npos) {
-      client::MessageBatch batch;
-      for (std::size_t end = rest.find('\n'); end != std::string::npos; end = rest.find('\n')) {
-        message.value = rest.substr(0, end);
-        if (end > 0 && !batch.add(message)) break;
-        rest.remove_prefix(end + 1);
-      }
-      const std::size_t lines = batch.size();
-      if (lines == 0) break;
-      auto outcome =
-          client::await([&](const auto& done) { batch.send(client, {}, done, guards_of({})); });
-      if (!outcome.ok()) return outcome;
-      count += lines;
+    for (std::size_t end = rest.find('\n', searched); end != std::string::npos;
+         end = rest.find('\n')) {
+      if (end > 0 && !stream.add(rest.substr(0, end)) && !has_room()) return {};
+      rest.remove_prefix(end + 1);
     }
-    if (rest.size() > kv::kValueBytesMax)
-      return client::Outcome::of({ErrorCode::too_large, "a line has more than 2 MiB"});
+    if (rest.size() > kv::kMessageBytesMax)
+      return Error{ErrorCode::too_large, "a line has more than 64 MiB"};
     text.erase(0, text.size() - rest.size());
   }
   return {};
+}
+
+client::Outcome publish_lines(client::Client& client, const kv::Publication& message,
+                              std::uint64_t& count) {
+  const auto stream = std::make_shared<client::PublishStream>(
+      client, client::PublishStream::Settings{.topic = std::string(message.topic),
+                                              .delay_ms = message.delay_ms,
+                                              .guards = guards_of({})});
+  const Result<void> added = add_lines(*stream);
+  auto outcome = client::await([&](const auto& done) { stream->when_written(done); });
+  count = stream->written();
+  if (outcome.ok() && !added) return client::Outcome::of(added.error());
+  return outcome;
 }
 
 Result<ExitCode> publish(const CommonOptions& options, const MessageArguments& arguments) {

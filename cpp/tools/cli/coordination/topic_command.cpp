@@ -46,6 +46,9 @@ Json topic_json(const kv::TopicStatus& topic, const Subscribers& subscribers) {
                {"keep", topic.retention.keep},
                {"keep_for_ms", topic.retention.keep_for_ms},
                {"until_acked", topic.retention.until_acked},
+               {"is_default", topic.retention.is_default},
+               {"bytes", topic.bytes},
+               {"lost", topic.lost},
                {"groups", Json::array()},
                {"subscribers", subscribers_json(subscribers, topic.name)}});
   for (const kv::GroupStatus& each : topic.groups) {
@@ -58,6 +61,7 @@ Json topic_json(const kv::TopicStatus& topic, const Subscribers& subscribers) {
                   {"held", each.held},
                   {"delayed", each.delayed},
                   {"dead", each.dead},
+                  {"is_blocked", each.is_blocked},
                   {"oldest_age_s", age ? Json(*age) : Json()}});
   }
   return json;
@@ -76,41 +80,66 @@ std::vector<std::string> with_counts(std::vector<std::string> row, const kv::Gro
   return row;
 }
 
-ExitCode print_topic(const CommonOptions& options, const kv::TopicStatus& topic,
-                     const Subscribers& subscribers) {
-  const auto [keep, keep_for_ms, until_acked] = topic.retention;
-  std::string text =
-      fmt::format("{} message{}{}; keeps {}", topic.messages, topic.messages == 1 ? "" : "s",
-                  topic.delayed == 0 ? "" : fmt::format(" and {} delayed", topic.delayed),
-                  keep == 0 ? "all" : fmt::format("the newest {}", keep));
+std::string retention_text(const kv::Retention& retention) {
+  const auto [keep, keep_for_ms, until_acked, is_default] = retention;
+  if (is_default) return "keeps all that are not finished (the default)";
+  std::string text = keep == 0 ? "keeps all" : fmt::format("keeps the newest {}", keep);
   if (keep_for_ms != 0)
     text += " for " + config::format_duration(std::chrono::milliseconds(keep_for_ms));
-  if (until_acked) text += " until they are acknowledged";
+  return until_acked ? text + " until they are acknowledged" : text;
+}
+
+// Returns a line for each thing that the tables do not show. Each begins with a line break.
+std::string topic_remarks(const kv::TopicStatus& topic) {
+  std::string text;
+  if (topic.lost > 0) {
+    text += fmt::format("\nthe retention of {} has deleted {} that a group had not acknowledged",
+                        shorten(topic.name), topic_count_text(topic.lost, "message"));
+  }
+  for (const kv::GroupStatus& group : topic.groups) {
+    if (!group.is_blocked) continue;
+    text += fmt::format(
+        "\nthe group {} of {} gets no new messages, because too many have failed; use --retry-dead "
+        "or --drop-dead",
+        shorten(group.name), shorten(topic.name));
+  }
+  return text;
+}
+
+ExitCode print_topic(const CommonOptions& options, const kv::TopicStatus& topic,
+                     const Subscribers& subscribers) {
+  std::string text = topic_count_text(topic.messages, "message");
+  if (topic.delayed != 0) text += fmt::format(" and {} delayed", topic.delayed);
+  text += "; " + retention_text(topic.retention);
+  if (topic.bytes != 0) text += "; takes " + format_size(topic.bytes);
   Rows rows{{"GROUP", "BACKLOG", "OPEN", "WAITING", "HELD", "DELAYED", "DEAD", "OLDEST"}};
   for (const kv::GroupStatus& group : topic.groups)
     rows.push_back(with_counts(
         {shorten(group.name), std::to_string(group.backlog), std::to_string(group.open())}, group));
   if (rows.size() > 1) text += "\n" + format_table(rows);
   return print(options, topic_json(topic, subscribers),
-               text + subscribers_text(subscribers, false));
+               text + subscribers_text(subscribers, false) + topic_remarks(topic));
 }
 
 ExitCode print_topics(const CommonOptions& options, const std::vector<kv::TopicStatus>& topics,
                       const Subscribers& subscribers) {
   Json json{{"topics", Json::array()}};
-  Rows rows{{"TOPIC", "MESSAGES", "GROUP", "WAITING", "HELD", "DELAYED", "DEAD", "OLDEST"}};
+  Rows rows{{"TOPIC", "MESSAGES", "SIZE", "GROUP", "WAITING", "HELD", "DELAYED", "DEAD", "OLDEST"}};
+  std::string remarks;
   for (const kv::TopicStatus& topic : topics) {
     json["topics"].push_back(topic_json(topic, subscribers));
     const std::string count =
         std::to_string(topic.messages) +
         (topic.delayed == 0 ? "" : fmt::format(" + {} delayed", topic.delayed));
+    const std::string size = format_size(topic.bytes);
+    remarks += topic_remarks(topic);
     if (topic.groups.empty())
-      rows.push_back({shorten(topic.name), count, "-", "-", "-", "-", "-", "-"});
+      rows.push_back({shorten(topic.name), count, size, "-", "-", "-", "-", "-", "-"});
     for (const kv::GroupStatus& group : topic.groups)
-      rows.push_back(with_counts({shorten(topic.name), count, shorten(group.name)}, group));
+      rows.push_back(with_counts({shorten(topic.name), count, size, shorten(group.name)}, group));
   }
   if (topics.empty()) return print(options, json, "no topics");
-  return print(options, json, format_table(rows) + subscribers_text(subscribers, true));
+  return print(options, json, format_table(rows) + subscribers_text(subscribers, true) + remarks);
 }
 
 Result<ExitCode> print_dead(const CommonOptions& options, client::Client& client,
@@ -250,9 +279,10 @@ client::Outcome edit_topic(const CommonOptions& options, client::Client& client,
     if (outcome.ok() && arguments.action == client::Topic::Action::drop_dead)
       note_on_topic(options, "dropped " + topic_count_text(outcome.count, "dead letter"));
   }
-  const auto [keep, keep_for_ms, until_acked] = arguments.retention;
-  if (!outcome.ok() || (keep == 0 && keep_for_ms == 0 && !until_acked && !arguments.keeps_all))
-    return outcome;
+  const auto [keep, keep_for_ms, until_acked, is_default] = arguments.retention;
+  const bool retains =
+      keep != 0 || keep_for_ms != 0 || until_acked || is_default || arguments.keeps_all;
+  if (!outcome.ok() || !retains) return outcome;
   return client::await([&](const auto& done) {
     client::change_retention(client, topic, arguments.retention, done);
   });
@@ -293,12 +323,36 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& argu
     page.topics.resize(*arguments.limit);
   ASSIGN_OR_RETURN(subscribers, find_subscribers(connection, prefix, page.topics));
   if (lists) return print_topics(options, page.topics, subscribers);
-  const bool has_edited = arguments.action || arguments.keeps_all || arguments.subscriber.deleted;
+  const bool has_edited = arguments.action || arguments.keeps_all ||
+                          arguments.retention.is_default || arguments.subscriber.deleted;
   if (page.topics.empty() && !has_edited)
     return Error{ErrorCode::not_found, missing_topic_text(arguments.name)};
   return print_topic(options,
-                     page.topics.empty() ? kv::TopicStatus{arguments.name} : page.topics.front(),
+                     page.topics.empty() ? kv::TopicStatus{.name = arguments.name,
+                                                           .retention = {.is_default = true}}
+                                         : page.topics.front(),
                      subscribers);
+}
+
+void add_retention_options(Command& command, TopicEdits& topic) {
+  command.option("--keep", topic.retention.keep, "Keep only this number of messages, the newest")
+      .positive()
+      .needs("topic");
+  add_ttl(command, "--keep-for", topic.retention.keep_for_ms,
+          "Keep each later message for this time")
+      .needs("topic");
+  command
+      .option("--until-acked", topic.retention.until_acked,
+              "Keep each message until all groups have acknowledged it")
+      .needs("topic");
+  command.option("--keep-all", topic.keeps_all, "Keep all messages")
+      .excludes({"--keep", "--keep-for", "--until-acked"})
+      .needs("topic");
+  command
+      .option("--keep-default", topic.retention.is_default,
+              "Keep unfinished messages, and the others while there is room")
+      .excludes({"--keep", "--keep-for", "--until-acked", "--keep-all"})
+      .needs("topic");
 }
 
 // Each excludes the other two, and the options in `others`.
@@ -334,19 +388,7 @@ void add_topic_command(CommandLine& line) {
       .may_be_empty()
       .excludes({"topic"});
   add_limit(command, topic->limit, "topics or messages");
-  command.option("--keep", topic->retention.keep, "Keep only this number of messages, the newest")
-      .positive()
-      .needs("topic");
-  add_ttl(command, "--keep-for", topic->retention.keep_for_ms,
-          "Keep each later message for this time")
-      .needs("topic");
-  command
-      .option("--until-acked", topic->retention.until_acked,
-              "Keep each message until all groups have acknowledged it")
-      .needs("topic");
-  command.option("--keep-all", topic->keeps_all, "Keep all messages")
-      .excludes({"--keep", "--keep-for", "--until-acked"})
-      .needs("topic");
+  add_retention_options(command, *topic);
 
   arguments::Words earlier;
   const auto add = [&](const char* name, std::optional<client::Topic::Action> action,

@@ -5,7 +5,9 @@
 #include <set>
 
 #include "base/try.hpp"
+#include "client/bus/message_reads.hpp"
 #include "client/keys/scan.hpp"
+#include "core/kv/topics/ranges.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
 
 namespace paxledger::cli {
@@ -20,61 +22,107 @@ struct GroupProgress {
   }
 };
 
-struct TopicProgress {
-  std::map<std::string, GroupProgress> groups;
-  std::vector<Revision> messages;  // the oldest first
+using Groups = std::map<std::string, GroupProgress>;
+
+// Answers questions about the kept messages of a topic by counting, since there may be billions.
+struct KeptMessages {
+  client::Client& client;
+  std::string topic;
+  Revision revision;  // no message has a higher number
+
+  [[nodiscard]] Result<std::uint64_t> count_after(Revision number) const {
+    const kv::MessageQuery query{
+        .topic = topic, .after = number, .kept_through = kv::kNumberMax, .count_max = 0};
+    const auto read = [&](const auto& done) {
+      spawn(client::read_messages(client::AsyncCalls(client), query, Duration::zero(), {}), done);
+    };
+    ASSIGN_OR_RETURN(loaded, client::await<Result<client::LoadedMessages>>(read));
+    return loaded.page.later;
+  }
+
+  // Returns the lowest number that has at most `count` messages after it.
+  [[nodiscard]] Result<Revision> number_before_newest(std::uint64_t count) const {
+    std::uint64_t low = 0;
+    for (std::uint64_t high = revision.value(); low < high;) {
+      const std::uint64_t middle = low + (high - low) / 2;
+      ASSIGN_OR_RETURN(later, count_after(Revision(middle)));
+      if (later <= count) {
+        high = middle;
+      } else {
+        low = middle + 1;
+      }
+    }
+    return Revision(low);
+  }
+
+  // Counts the messages of the range that the group needs.
+  [[nodiscard]] Result<std::uint64_t> count_needed(const GroupProgress& group,
+                                                   kv::NumberRange range) const {
+    const auto is_inside = [range](Revision number) { return range.contains(number); };
+    const auto given =
+        static_cast<std::uint64_t>(std::ranges::count_if(group.unfinished, is_inside));
+    if (range.empty() || group.cursor >= range.last) return given;
+    ASSIGN_OR_RETURN(backlog, count_after(std::max(group.cursor, kv::number_before(range.first))));
+    ASSIGN_OR_RETURN(spared, count_after(range.last));
+    return given + backlog - std::min(backlog, spared);
+  }
 };
 
 // Returns the revision of the state that it has read.
-Result<Revision> visit_topic_keys(client::Client& client, client::Query query,
-                                  const std::function<void(const kv::ScanItem&)>& visit) {
-  ASSIGN_OR_RETURN(scanned, client::scan(client, std::move(query)));
+Result<Revision> read_groups(client::Client& client, const kv::TopicKeys& topic, Groups& groups) {
+  ASSIGN_OR_RETURN(scanned, client::scan(client, {.prefix = topic.groups_prefix()}));
   while (!scanned.pages->empty()) {
     ASSIGN_OR_RETURN(page, scanned.pages->pop());
-    for (const kv::ScanItem& item : page.items) visit(item);
+    for (const kv::ScanItem& item : page.items) {
+      const std::string_view key = item.key.view();
+      const kv::GroupKeys keys = kv::GroupKeys::of(key);
+      GroupProgress& group = groups[std::string(kv::group_of(key))];
+      if (key == keys.cursor_key()) {
+        group.cursor = kv::GroupKeys::parse_cursor(item.value.view());
+      } else if (key.starts_with(keys.range_prefix())) {
+        const kv::NumberRange range = kv::numbers_of_range({key, item.value.view()});
+        for (Revision each = range.first; each <= range.last; each = each.next())
+          group.unfinished.insert(each);
+      } else if (!key.starts_with(keys.holder_prefix())) {
+        group.unfinished.insert(kv::number_in(key));
+      }
+    }
   }
   return scanned.revision;
 }
 
-Result<TopicProgress> read_topic_progress(client::Client& client, const kv::TopicKeys& topic) {
-  TopicProgress progress;
-  const auto add_to_group = [&](const kv::ScanItem& item) {
-    const std::string_view key = item.key.view();
-    GroupProgress& group = progress.groups[std::string(kv::group_of(key))];
-    if (key == kv::GroupKeys::of(key).cursor_key()) {
-      group.cursor = kv::GroupKeys::parse_cursor(item.value.view());
-    } else {
-      group.unfinished.insert(kv::number_in(key));
-    }
-  };
-  const auto add_message = [&](const kv::ScanItem& item) {
-    progress.messages.push_back(kv::number_in(item.key.view()));
-  };
-  const client::Query groups{.prefix = topic.groups_prefix()};
-  ASSIGN_OR_RETURN(revision, visit_topic_keys(client, groups, add_to_group));
-  const client::Query messages{
-      .prefix = topic.message_prefix(), .keys_only = true, .revision = revision};
-  RETURN_IF_ERROR(visit_topic_keys(client, messages, add_message));
-  return progress;
+// Counts the messages from `first` on that only this group needs.
+Result<std::uint64_t> count_released(const KeptMessages& kept, const Groups& groups,
+                                     const std::string& name, Revision first) {
+  kv::NumberRange given_to_others{first, kept.revision};
+  std::set<Revision> needed_by_others;
+  for (const auto& [other, group] : groups) {
+    if (other == name) continue;
+    given_to_others.last = std::min(given_to_others.last, group.cursor);
+    needed_by_others.insert(group.unfinished.begin(), group.unfinished.end());
+  }
+  const GroupProgress& own = groups.at(name);
+  ASSIGN_OR_RETURN(count, kept.count_needed(own, given_to_others));
+  for (const Revision number : needed_by_others) {
+    if (count > 0 && given_to_others.contains(number) && own.needs(number)) --count;
+  }
+  return count;
 }
 
-// `released` is a group without which the topic deletes what all other groups have finished.
-LostJobs most_lost_jobs(const TopicProgress& progress, std::uint64_t keep,
-                        const std::optional<std::string>& released) {
-  const auto is_needed_by_others = [&](Revision message) {
-    return std::ranges::any_of(progress.groups, [&](const auto& group) {
-      return group.first != released && group.second.needs(message);
-    });
-  };
+// The topic has `total` messages, and keeps the newest `keep`. `released` is a group without which
+// the topic deletes what all other groups have finished.
+Result<LostJobs> most_lost_jobs(const KeptMessages& kept, const Groups& groups, std::uint64_t total,
+                                std::uint64_t keep, const std::optional<std::string>& released) {
+  ASSIGN_OR_RETURN(oldest, kept.number_before_newest(total - 1));
+  ASSIGN_OR_RETURN(last_trimmed, kept.number_before_newest(keep));
+  const kv::NumberRange trimmed{std::max(oldest, Revision(1)), last_trimmed};
   LostJobs most;
-  for (const auto& [name, group] : progress.groups) {
-    std::uint64_t count = 0;
-    std::uint64_t newer = progress.messages.size();
-    for (const Revision message : progress.messages) {
-      --newer;
-      const bool is_beyond_count = keep != 0 && newer >= keep;
-      const bool is_released = name == released && !is_needed_by_others(message);
-      if (group.needs(message) && (is_beyond_count || is_released)) ++count;
+  for (const auto& [name, group] : groups) {
+    ASSIGN_OR_RETURN(count, kept.count_needed(group, trimmed));
+    if (name == released) {
+      const Revision first = std::max(trimmed.first, trimmed.last.next());
+      ASSIGN_OR_RETURN(further, count_released(kept, groups, name, first));
+      count += further;
     }
     if (count > most.count) most = {name, count};
   }
@@ -97,9 +145,11 @@ Result<LostJobs> count_lost_jobs(client::Client& client, const std::string& topi
   // A topic without a group keeps all messages.
   const bool releases = deleted_group && status->groups.size() > 1 &&
                         (status->retention.until_acked || retention.until_acked);
-  if (status->groups.empty() || (!trims && !releases)) return LostJobs();
-  ASSIGN_OR_RETURN(progress, read_topic_progress(client, kv::TopicKeys(topic)));
-  return most_lost_jobs(progress, trims ? retention.keep : 0,
+  if (status->groups.empty() || status->messages == 0 || (!trims && !releases)) return LostJobs();
+  Groups groups;
+  ASSIGN_OR_RETURN(revision, read_groups(client, kv::TopicKeys(topic), groups));
+  return most_lost_jobs({client, topic, revision}, groups, status->messages,
+                        trims ? retention.keep : status->messages,
                         releases ? deleted_group : std::nullopt);
 }
 

@@ -71,13 +71,13 @@ void add_revisions(Json& json, Revision revision, Revision created, std::uint64_
 }
 
 // Reads no more of an endless input than is needed to refuse it.
-Result<std::string> value_or_input(const std::string& argument) {
+Result<std::string> value_or_input(const std::string& argument, std::size_t bytes_max) {
   if (argument != "-") return argument;
-  auto value = read_standard_input(kv::kValueBytesMax + 1);
+  auto value = read_standard_input(bytes_max + 1);
   if (!value) return Error{ErrorCode::io, value.error().message + "; nothing was written"};
-  if (value->size() <= kv::kValueBytesMax) return value;
-  return Error{ErrorCode::too_large, "the value on standard input is too large: the limit is " +
-                                         format_size(kv::kValueBytesMax)};
+  if (value->size() <= bytes_max) return value;
+  return Error{ErrorCode::too_large,
+               "the value on standard input is too large: the limit is " + format_size(bytes_max)};
 }
 
 void add_guard_option(Command& command, std::string& key) {

@@ -34,7 +34,8 @@ void add_revisions(Json& json, Revision revision, Revision created, std::uint64_
                    LeaseId lease);
 
 // Returns the argument, or standard input if the argument is "-". Errors: io, too_large.
-[[nodiscard]] Result<std::string> value_or_input(const std::string& argument);
+[[nodiscard]] Result<std::string> value_or_input(const std::string& argument,
+                                                 std::size_t bytes_max = kv::kValueBytesMax);
 
 // Adds --guard, which takes the key of a lock as `paxledger lock` gives it.
 void add_guard_option(Command& command, std::string& key);
