@@ -5,7 +5,9 @@
 #include <map>
 
 #include "base/prng.hpp"
+#include "client/bus/upload.hpp"
 #include "core/kv/transactions/transaction.hpp"
+#include "servers/zeromq/logic/backlog.hpp"
 
 namespace paxledger::zeromq {
 namespace {
@@ -13,22 +15,22 @@ namespace {
 // A command on its way. It may run late, twice, or never, and its answer may be lost.
 struct Flight {
   PublishQueue::Attempt attempt;
-  std::string transaction;
-  std::string list;
+  std::string body;
   std::optional<PublishQueue::Counter> answer;
 };
 
 // Does with a command what the state machine does.
 struct FakeCluster {
   PublishQueue::Counter run(const Flight& flight) {
-    ByteReader conditions(kv::Branches::of(flight.transaction).when);
+    const kv::Append::Parts parts = kv::Append{flight.body}.parts();
+    ByteReader conditions(kv::Branches::of(parts.transaction).when);
     const kv::Condition condition = kv::read_condition(conditions);
     PublishQueue::Counter& counter = counters[std::string(condition.keys.from)];
     if (counter.count != kv::GroupKeys::parse_cursor(condition.value).value()) return counter;
-    for (ByteReader in(flight.list); !in.empty();) {
-      messages.emplace_back(kv::Publication::read(in).value);
+    for (const kv::Section& section : parts.sections) {
+      for (ByteReader in(section.values); !in.empty();) messages.emplace_back(in.varint_sized());
     }
-    ByteReader steps(kv::Branches::of(flight.transaction).then);
+    ByteReader steps(kv::Branches::of(parts.transaction).then);
     counter = {kv::GroupKeys::parse_cursor(kv::read_step(steps).value).value(),
                Revision(messages.size())};
     messages.emplace_back();  // Other commands take revisions too.
@@ -42,8 +44,7 @@ struct FakeCluster {
 std::vector<Flight> take_commands(PublishQueue& queue) {
   std::vector<Flight> flights;
   while (const auto command = queue.next()) {
-    flights.push_back({command->attempt, std::string(command->publish.transaction()),
-                       std::string(command->publish.list())});
+    flights.push_back({command->attempt, command->body});
   }
   return flights;
 }
@@ -69,7 +70,7 @@ TEST(PublishQueue, StoresEachMessageOnceAndInOrderWhateverHappensToItsCommands) 
     for (int step = 0; step < 300; ++step) {
       const bool waits = random.below(8) == 0;
       // Two large messages close a batch, so that several batches are under way.
-      added.push_back(std::to_string(step) + std::string(random.below(4) / 3 * 300'000, ' '));
+      added.push_back(std::to_string(step) + std::string(random.below(4) / 3 * 600'000, ' '));
       const auto check_number = [&, index = added.size() - 1](Revision number) {
         EXPECT_TRUE(cluster.messages.at(number.value() - 1) == added[index]) << "seed " << seed;
         --callbacks_left;
@@ -105,9 +106,9 @@ TEST(PublishQueue, SendsOnlyFullBatchesBehindOneThatIsUnderWay) {
   PublishQueue queue("topic", 1);
   queue.add("first", {});
   EXPECT_EQ(take_commands(queue).size(), 1U);
-  for (std::size_t i = 1; i < kv::kMessagesAtOnceMax; ++i) queue.add("more", {});
+  for (std::size_t i = 1; i < kv::kBatchMessagesMax; ++i) queue.add("more", {});
   EXPECT_EQ(take_commands(queue).size(), 0U);
-  for (std::size_t i = 0; i < 9 * kv::kMessagesAtOnceMax; ++i) queue.add("more", {});
+  for (std::size_t i = 0; i < 9 * kv::kBatchMessagesMax; ++i) queue.add("more", {});
   EXPECT_EQ(take_commands(queue).size(), PublishQueue::kBatchesUnderWayMax - 1);
 }
 
@@ -122,15 +123,55 @@ TEST(PublishQueue, TakesANewCounterWhenTheClusterHasLostTheOldOne) {
   EXPECT_EQ(cluster.messages, (std::vector<std::string>{"before", "", "after", ""}));
 }
 
-TEST(PublishQueue, MakesAValidCommandOfTheLargestValue) {
+TEST(PublishQueue, KeepsALargeMessageInItsPlaceAlsoIfItsPartsExpire) {
   PublishQueue queue("topic", 1);
+  FakeCluster cluster;
+  const SharedBytes large(std::string("large"));
+  queue.add("before", {});
+  queue.add_large(large, {});
+  queue.add("after", {});
+  const std::vector<Flight> before = take_commands(queue);
+  ASSERT_EQ(before.size(), 1U);
+  queue.on_answer(before[0].attempt, cluster.run(before[0]));
+  EXPECT_TRUE(take_commands(queue).empty());
+
+  queue.set_manifest(queue.awaited_upload(), "expired");
+  const std::vector<Flight> refused = take_commands(queue);
+  ASSERT_EQ(refused.size(), 1U);
+  queue.forget_manifest(refused[0].attempt);
+  queue.on_answer(refused[0].attempt, std::nullopt);
+  EXPECT_TRUE(take_commands(queue).empty());
+
+  queue.set_manifest(queue.awaited_upload(), "manifest");
+  finish(queue, cluster);
+  std::erase(cluster.messages, "");
+  EXPECT_EQ(cluster.messages, (std::vector<std::string>{"before", "manifest", "after"}));
+  EXPECT_EQ(queue.bytes(), 0U);
+}
+
+TEST(PublishQueue, MakesAValidCommandOfTheLargestValueWithoutParts) {
+  constexpr std::size_t kLargest = kv::kValueBytesMax - (32 << 10);
+  ASSERT_TRUE(!client::needs_upload(kLargest) && client::needs_upload(kLargest + 1));
+  PublishQueue queue(std::string(kv::kNameBytesMax, 't'), 1);
   queue.add("small", {});
-  queue.add(std::string(queue.value_bytes_max(), 'x'), {});
+  queue.add(std::string(kLargest, 'x'), {});
   queue.add("small", {});
-  EXPECT_TRUE(queue.next()->publish.check().ok());
-  const kv::Publish largest = queue.next()->publish;
-  EXPECT_TRUE(largest.check().ok());
-  EXPECT_EQ(largest.body.size(), kv::kValueBytesMax);
+  const std::vector<Flight> flights = take_commands(queue);
+  ASSERT_EQ(flights.size(), 2U);
+  for (const Flight& flight : flights) EXPECT_TRUE(kv::Append{flight.body}.check().ok());
+}
+
+TEST(Backlog, AnEntryThatIsStuckTakesHalfAndLeavesRoomForOthers) {
+  constexpr std::size_t kMiB = std::size_t{1} << 20;
+  BacklogSum sum;
+  std::vector<Backlog> entries(8, Backlog(sum));
+  std::vector<std::size_t> taken;
+  for (Backlog& entry : entries) {
+    for (taken.push_back(0); !entry.is_full(); ++taken.back()) entry.add(kMiB);
+  }
+  EXPECT_EQ(taken, (std::vector<std::size_t>{32, 16, 8, 4, 2, 1, 1, 1}));
+  entries.back().remove(kMiB);
+  EXPECT_FALSE(entries.back().is_full());
 }
 
 }  // namespace

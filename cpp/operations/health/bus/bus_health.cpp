@@ -164,7 +164,8 @@ class BusAssessment {
     const std::string name = fmt::format("subscriber {} of topic {}", as_typed(subscriber.name),
                                          as_typed(subscriber.topic));
     if (subscriber.is_before_restore) {
-      add("subscriber_overtaken", name + ": its place is from before a restore, so it may miss messages");
+      add("subscriber_overtaken",
+          name + ": its place is from before a restore, so it may miss messages");
     } else if (subscriber.pruning == Pruning::overtaken) {
       add("subscriber_overtaken",
           name + ": the pruning has passed its place, so it may miss messages");
