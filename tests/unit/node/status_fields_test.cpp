@@ -74,6 +74,25 @@ TEST(StatusFields, AClientReadsWhatTheNodeSaysOfItsDisk) {
   EXPECT_EQ(status.scrub.error, "unreadable");
 }
 
+TEST(StatusFields, ANodeServesAndIsNotReadyWhileItLacksMessagesThatAPeerHas) {
+  using State = upkeep::KeptMessages::State;
+  Report report;
+  report.status.self = report.status.leader = NodeId(1);
+  EXPECT_TRUE(NodeStatus::parse(status_json(report)).is_ready());
+
+  report.keeps_messages = true;
+  report.upkeep.messages = {.pin = Height(7), .losses = {{"jobs", 2, Revision(4), Revision(5)}}};
+  for (const State state :
+       {State::unknown, State::copying, State::waiting, State::lost, State::complete}) {
+    report.upkeep.messages.state = state;
+    const NodeStatus status = NodeStatus::parse(status_json(report));
+    EXPECT_EQ(status.is_ready(), state != State::unknown && state != State::copying);
+    EXPECT_TRUE(status.is_serving());
+    EXPECT_EQ(status.kept_messages.pin, 7U);
+    EXPECT_EQ(status.kept_messages.losses.at(0).topic, "jobs");
+  }
+}
+
 TEST(StatusFields, ANumberOutOfRangeIsUnknown) {
   const auto status = NodeStatus::parse(
       R"({"node": 4294967297, "first_block": 1e30, "keys": -1, "height": 18446744073709551615})");

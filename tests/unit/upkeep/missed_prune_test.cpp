@@ -71,12 +71,15 @@ TEST_F(MissedPrune, DoesNotFollowFromPeersThatOnlyKeepLess) {
 
 TEST(Holdings, OfAnOlderProgramHaveNoMarkAndThoseOfALaterOneMoreFields) {
   Holdings sent{.first_block = Height(3), .last_backup_us = 5, .marked_first = Height(7)};
+  sent.room_bytes = 1;
   const std::string bytes(encode_message(sent).view());
   EXPECT_EQ(std::get<Holdings>(decode_message(bytes + "later")), sent);
 
+  // Each of the four appended fields has one byte here.
   sent.marked_first = Height(0);
-  EXPECT_EQ(std::get<Holdings>(decode_message(bytes.substr(0, bytes.size() - 1))), sent);
-  EXPECT_TRUE(std::holds_alternative<Unable>(decode_message(bytes.substr(0, bytes.size() - 2))));
+  sent.room_bytes = UINT64_MAX;
+  EXPECT_EQ(std::get<Holdings>(decode_message(bytes.substr(0, bytes.size() - 4))), sent);
+  EXPECT_TRUE(std::holds_alternative<Unable>(decode_message(bytes.substr(0, bytes.size() - 5))));
 }
 
 }  // namespace
