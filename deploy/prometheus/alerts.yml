@@ -227,6 +227,22 @@ groups:
           summary: "The data directory or the log of {{ $labels.instance }} was deleted or moved"
           description: Run `paxledger backup` before you stop any node. The last copy of the data may be in memory.
 
+      - alert: PaxledgerMessagesLost
+        expr: paxledger_topic_lost_messages > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node has {{ $value }} kept messages of the topic {{ $labels.topic }}"
+          description: Put the block file back from a copy, or purge the topic. `paxledger status` shows their numbers.
+
+      - alert: PaxledgerMessagesMissing
+        expr: paxledger_kept_messages_missing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not copied all kept messages"
+          description: Start its peers, or make room on its disk. Replace no node meanwhile.
+
       - alert: PaxledgerHistoryLost
         expr: paxledger_history_holes{state="lost"} > 0
         for: 1m

@@ -249,6 +249,9 @@ tests:
       - {series: 'paxledger_history_holes{job="paxledger", instance="b", state="waiting"}', values: 0x14}
       - {series: 'paxledger_history_holes{job="paxledger", instance="b", state="lost"}', values: 0x14}
       - {series: 'paxledger_history_holes{job="paxledger", instance="b", state="unconfirmed"}', values: 0x14}
+      - {series: 'paxledger_topic_lost_messages{job="paxledger", instance="a", topic="jobs"}', values: 2x14}
+      - {series: 'paxledger_kept_messages_missing{job="paxledger", instance="a"}', values: 1x14}
+      - {series: 'paxledger_kept_messages_missing{job="paxledger", instance="b"}', values: 0x14}
       - {series: 'paxledger_has_last_copy{job="paxledger", instance="a"}', values: 1x14}
       - {series: 'paxledger_history_copies{job="paxledger", instance="a"}', values: 1x14}
       - {series: 'paxledger_voters{job="paxledger", instance="a"}', values: 3x14}
@@ -260,6 +263,8 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 70m
         exp_samples:
+          - {labels: '{alertname="PaxledgerMessagesLost"}', value: 1}
+          - {labels: '{alertname="PaxledgerMessagesMissing"}', value: 1}
           - {labels: '{alertname="PaxledgerHistoryLost"}', value: 1}
           - {labels: '{alertname="PaxledgerHistoryWaiting"}', value: 1}
           - {labels: '{alertname="PaxledgerHistoryUnconfirmed"}', value: 1}
