@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <thread>
 
 #include "base/try.hpp"
@@ -51,6 +52,7 @@ Result<std::string> carry_kept_messages(Connection& connection, Height first,
       sum += node.kept_messages.cleanups;
       if (node.role == "leader") obstacle = escape(node.kept_messages.carry_obstacle);
     }
+    if (std::ranges::none_of(nodes, &NodeReport::has_leader)) obstacle = "no node leads";
     if (health::full_disks_stop_writes(nodes)) obstacle = "the disks are full";
     const auto now = SteadyClock::now();
     if (std::exchange(cleanups, sum) != sum || obstacle.empty()) hoped_at = now;
