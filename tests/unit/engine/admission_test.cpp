@@ -3,127 +3,33 @@
 
 #include <gtest/gtest.h>
 
-#include <deque>
-#include <map>
 #include <string>
 
 #include "core/engine/replica.hpp"
 #include "core/engine/writes/data_limit.hpp"
 #include "core/kv/user.hpp"
-#include "core/ledger/signed_note.hpp"
-#include "unit/engine/engine_fixture.hpp"
+#include "unit/engine/three_replicas.hpp"
 #include "unit/kv/deep_keys.hpp"
 
 namespace paxledger::engine {
 namespace {
 
-using namespace std::chrono_literals;
 using kv::CommandKind;
 
 constexpr std::uint64_t kLimit = std::uint64_t{1} << 20;
 constexpr std::size_t kTenth = kLimit / 10;
 
-// Three replicas with instant disks and links. Time passes only in pass().
-class ThreeReplicas : public testing::Test {
+class LimitedData : public ThreeReplicas {
  protected:
-  void start(const std::vector<std::uint64_t>& limits) {
-    const paxos::Membership voters({NodeId(1), NodeId(2), NodeId(3)});
-    for (std::uint32_t id = 1; id <= 3; ++id) {
-      Settings settings{.self = NodeId(id), .cluster = kCluster};
-      settings.limits.data_bytes_max = limits[id - 1];
-      settings.timing.batch_wait_max = {};
-      replicas_.try_emplace(NodeId(id), voters, settings, Recovered(kCluster), Seed{id}, now_);
-    }
-    pass(2s);
-    session_ = kv::decode_session_id(result(submit(leader(), {open_session()})).value.view());
-  }
-
-  void step(NodeId node, Input input) {
-    Output out;
-    Replica& replica = replicas_.at(node);
-    replica.step(std::move(input), now_, out);
-    replica.check_invariants();
-    most_replies_ = std::max(most_replies_, out.replies.size());
-    for (Reply& reply : out.replies) replies_.emplace(reply.request.value(), std::move(reply));
-    for (const auto* sent : {&out.send_now, &out.persist.send_after}) {
-      for (const auto& [to, message] : *sent) {
-        if (to != cut_off_ && node != cut_off_) inputs_.emplace_back(to, Received{node, message});
-      }
-    }
-    if (!out.persist.empty()) inputs_.emplace_back(node, Persisted{out.persist.ticket, {}});
-    if (out.raise_directory) inputs_.emplace_back(node, DirectoryRaised{*out.raise_directory});
-    if (out.hash) {
-      ledger::Checkpoint checkpoint = out.hash->record.checkpoint;
-      checkpoint.state = out.hash->tree.digest();
-      inputs_.emplace_back(node, StateHashed{checkpoint, ledger::sign(checkpoint, node, {})});
-    }
-  }
-  void deliver() {
-    for (; !inputs_.empty(); inputs_.pop_front()) {
-      step(inputs_.front().first, std::move(inputs_.front().second));
-    }
-  }
-  void pass(Duration time) {
-    for (const Instant end = now_ + time; now_ < end; now_ = now_ + 1ms) {
-      deliver();
-      for (const auto& [node, replica] : replicas_) {
-        if (replica.next_deadline() <= now_) step(node, TimerFired{});
-      }
-    }
-  }
-
-  [[nodiscard]] Status status(NodeId node) const { return replicas_.at(node).status(now_); }
-  [[nodiscard]] NodeId leader() const {
-    return status(cut_off_ == NodeId(1) ? NodeId(2) : NodeId(1)).leader;
-  }
-  [[nodiscard]] NodeId follower() const { return NodeId(leader().value() % 3 + 1); }
-
-  SharedBytes command(CommandKind kind, std::string_view key, std::size_t value_bytes = 0) {
-    sequence_ = sequence_.next();
-    const Sequence acknowledged(sequence_.value() -
-                                std::min<std::uint64_t>(sequence_.value(), 4000));
-    const std::string value(value_bytes, 'v');
-    return SharedBytes(kv::encode_layout({kind, session_, sequence_, acknowledged, 0, key, value}));
-  }
-  // Returns the last request.
-  std::uint64_t submit(NodeId node, const std::vector<SharedBytes>& commands,
-                       Duration timeout = 5s) {
-    CommandsReceived input;
-    for (const SharedBytes& each : commands) {
-      input.commands.push_back({RequestKey(++requests_), each, now_ + timeout});
-    }
-    step(node, std::move(input));
-    return requests_;
-  }
-  const Reply& reply(std::uint64_t request) {
-    for (int ms = 0; ms < 6000 && !replies_.contains(request); ++ms) pass(1ms);
-    return replies_.at(request);
-  }
-  kv::CommandResult result(std::uint64_t request) {
-    return std::get<kv::CommandResult>(reply(request).what);
-  }
-  ErrorCode run(CommandKind kind, std::string_view key, std::size_t value_bytes = 0) {
-    return result(submit(leader(), {command(kind, key, value_bytes)})).code;
-  }
   // Leaves less room than kTenth.
   void fill() {
     for (int i = 0; i < 9; ++i) {
       ASSERT_EQ(run(CommandKind::put, std::to_string(i), kTenth), ErrorCode::ok);
     }
   }
-
-  Instant now_{5s};
-  std::map<NodeId, Replica> replicas_;
-  std::deque<std::pair<NodeId, Input>> inputs_;
-  std::map<std::uint64_t, Reply> replies_;
-  std::size_t most_replies_ = 0;  // of one step
-  NodeId cut_off_;
-  SessionId session_;
-  Sequence sequence_;
-  std::uint64_t requests_ = 0;
 };
 
-class FullData : public ThreeReplicas {
+class FullData : public LimitedData {
  protected:
   void SetUp() override { start({kLimit, kLimit, kLimit}); }
 };
@@ -163,7 +69,7 @@ TEST_F(FullData, CountsTinyKeysAndWritesInFlight) {
   EXPECT_NEAR(static_cast<double>(status(leader()).keys), kLimit / 148.0, 20);
 }
 
-TEST_F(ThreeReplicas, RefuseAnIncrementWithoutRoom) {
+TEST_F(LimitedData, RefuseAnIncrementWithoutRoom) {
   start({kLimit, kLimit, kLimit});
   EXPECT_EQ(run(CommandKind::increment, "old"), ErrorCode::ok);
   ASSERT_EQ(run(CommandKind::put, std::string(kv::kUserPrefix) + "u", kLimit), ErrorCode::ok);
@@ -211,7 +117,7 @@ TEST_F(FullData, DoesNotSayNoEffectOfAWriteThatAnEarlierLeaderGot) {
   EXPECT_LT(now_ - began, 3s);
 }
 
-TEST_F(ThreeReplicas, KeepToTheLowestLimitEvenWhileThatNodeIsDown) {
+TEST_F(LimitedData, KeepToTheLowestLimitEvenWhileThatNodeIsDown) {
   start({100 * kLimit, 0, kLimit});
   cut_off_ = NodeId(3);
   pass(2s);
@@ -263,7 +169,7 @@ TEST(Admission, BoundsTheDeepNodesInFlightAndCountsEachOnce) {
   EXPECT_EQ(cut(2, 3), kPaths - first);
 }
 
-class DeepReads : public ThreeReplicas {
+class DeepReads : public LimitedData {
  protected:
   static constexpr std::uint64_t kReads = 200;
 

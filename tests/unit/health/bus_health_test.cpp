@@ -15,7 +15,8 @@ class BusHealthTest : public testing::Test {
   kv::TopicStatus& topic() { return report_.topics[0]; }
 
   [[nodiscard]] Health health() const {
-    Health health{.advice = "Nothing needs attention.", .data_bytes_max = 100 << 20};
+    Health health{.advice = "Nothing needs attention.", .message_bytes_max = 100 << 20};
+    for (const kv::TopicStatus& each : report_.topics) health.message_bytes += each.bytes;
     assess_bus(report_, health);
     return health;
   }
@@ -79,34 +80,41 @@ TEST_F(BusHealthTest, ACountEndangersABacklogFromHalfOfIt) {
   EXPECT_EQ(kinds(), "backlog_at_risk");
 }
 
-TEST_F(BusHealthTest, OnlyTheTopicsOfAFrontNeedARetention) {
-  topic().retention = {.until_acked = true};
-  EXPECT_EQ(kinds(), "topic_unlimited") << "no group acknowledges";
-  topic().name = "other";
+TEST_F(BusHealthTest, ATopicNearItsShareOfTheBudgetIsNamedWithWhatKeepsItsMessages) {
+  topic() = {"scans", 70, 0, {.is_default = true}, {{.name = "idle", .backlog = 70}}, 30 << 20};
   EXPECT_EQ(kinds(), "");
-}
-
-TEST_F(BusHealthTest, OnlyALargeTopicIsBlamedForFullData) {
-  topic() = {"scans", 70, 0, {.until_acked = true}, {{.name = "idle", .backlog = 70}}};
-  report_.topic_bytes["scans"] = 1 << 20;
-  EXPECT_EQ(kinds(), "");
-  report_.topic_bytes["scans"] = 70 << 20;
+  EXPECT_EQ(health().upkeep.lines.at(0).text, "30 MiB of the budget of 100 MiB");
+  topic().bytes = 42 << 20;
   EXPECT_EQ(health().attention.at(0).text,
-            "topic scans fills the data with about 70 MiB in 70 messages, of which 70 wait for its "
-            "group idle, on which nobody works");
+            "topic scans keeps 42 MiB, and takes no more messages at 50 MiB: its group idle, on "
+            "which nobody works, has not done 70 messages");
+  report_.topics.push_back({.name = "other", .bytes = 16 << 20});
+  report_.subscribers = {{.topic = "scans", .name = "s", .lag = 71}};
+  EXPECT_EQ(kinds(), "topic_at_budget");
+  EXPECT_THAT(health().advice, testing::EndsWith("its subscriber s is behind."));
 }
 
-TEST_F(BusHealthTest, APlaceBeforeARestoreIsNoProblemIfAFrontContinuesWithoutALoss) {
+TEST_F(BusHealthTest, ABlockedGroupIsNamedWithItsRemedy) {
+  topic().groups = {{.name = "g", .backlog = 1, .delayed = 2, .dead = 9, .is_blocked = true}};
+  EXPECT_EQ(
+      health().advice,
+      "Needs attention: group g of topic scans gets no new messages, because failed ones take "
+      "too much memory: it has 9 dead letters and 2 messages to retry, see `paxledger topic "
+      "scans --dead g`.");
+}
+
+TEST_F(BusHealthTest, WhatARetentionTookFromAGroupStaysAsALine) {
+  topic().lost = 12;
+  EXPECT_EQ(health().upkeep.lines.at(0).text,
+            "the retention of topic scans has deleted 12 messages that a group had not done");
+}
+
+TEST_F(BusHealthTest, APlaceThatARestoreHasPassedNeedsAttention) {
   report_.subscribers = {{.topic = "scans",
                           .name = "s",
                           .pruning = client::SubscriberStatus::Pruning::overtaken,
                           .is_before_restore = true}};
-  EXPECT_EQ(kinds(), "subscriber_overtaken");
-  entry().subscriber = "s";
-  EXPECT_EQ(kinds(), "");
-  EXPECT_EQ(health().upkeep.lines.size(), 1U);
-  report_.subscribers.front().is_lag_exact = false;
-  EXPECT_EQ(kinds(), "subscriber_overtaken");
+  EXPECT_THAT(health().advice, testing::HasSubstr("its place is from before a restore"));
 }
 
 TEST_F(BusHealthTest, ManySubscribersKeepTheVerdictShortAndOnOneLine) {
@@ -128,13 +136,13 @@ TEST_F(BusHealthTest, AFrontThatHoldsMessagesIsOneProblemOnALineOfItsOwn) {
   entry().buffered_s = 9;
   entry().is_paused = true;
   report_.fronts[0].entries.resize(5, FrontReport::Entry(entry()));
-  topic().retention = {};
+  topic().groups = {{.name = "g", .backlog = 600}};
   EXPECT_EQ(
       summary_lines(health()),
       " Needs attention:\n"
       "  - the ZeroMQ front waits for the cluster, and has stopped reading: leave it running, "
       "because it has the only copy of 10 messages (5 MiB), up to 9.0 s old\n"
-      "  - topic scans has no retention, so it grows without a limit");
+      "  - topic scans keeps only 1000 messages, and its group g has not done 600");
 }
 
 TEST_F(BusHealthTest, RefusedPeersAreCountedAndNeedAttentionWhileTheyKeepComing) {
@@ -172,7 +180,7 @@ TEST_F(BusHealthTest, AGroupThatATypoHasLeftIsNamedWithItsRemedy) {
   topic().groups = {{.name = "worker", .backlog = 3, .oldest_ms = 1000}, {.name = "workers"}};
   report_.read_at_ms = 41'000;
   EXPECT_THAT(health().advice,
-              testing::EndsWith("keeps every later message in memory: if nobody needs it, run "
+              testing::EndsWith("keeps every later message: if nobody needs it, run "
                                 "`paxledger topic scans --delete-group worker`."));
 }
 

@@ -132,6 +132,9 @@ TEST(PeerMessages, AHeartbeatHasHealthOnlyIfItsSenderToldIt) {
     EXPECT_EQ(received(sent).health, health);
     EXPECT_FALSE(received(sent).is_watched);
   }
+  EXPECT_EQ(received(sent).message_bytes_max, 0U);
+  sent.message_bytes_max = 10;
+  EXPECT_EQ(received(sent).message_bytes_max, 10U);
 }
 
 TEST(PeerMessages, ATailCountsTowardsTheMessagesOfAPacket) {
