@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 import zmq
 
+import paxledger
 from cluster import COMMAND, Cluster, Server, http_request
 from ports import PortBlock
 from waiting import TIME_SCALE, scaled, wait_until
@@ -220,6 +221,20 @@ class Bus:
 
 def numbered(count: int, size: int = 0, start: int = 0) -> list[bytes]:
     return [str(number).encode().ljust(size) for number in range(start, start + count)]
+
+
+def stored_at(db: paxledger.Client, front: Front, number: int) -> bytes:
+    """Return the value of the message with this number in the front's topic."""
+    with db.topic(front.topic).subscribe(since=number - 1) as subscription:
+        message = subscription.next(20)
+    assert message is not None and message.revision == number
+    return bytes(message.value)
+
+
+def stored_values(cluster: Cluster, topic: str) -> list[bytes]:
+    """Return the values of all messages that the topic keeps."""
+    with paxledger.Client(cluster.config) as db, db.topic(topic).subscribe() as subscription:
+        return [subscription.next(20).value for _ in range(db.topic(topic).count())]
 
 
 def send_all(sender: zmq.Socket, messages: list[bytes]) -> None:

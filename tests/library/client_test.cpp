@@ -484,6 +484,42 @@ TEST(InstalledClient, SharesTheMessagesOfATopic) {
   EXPECT_THROW(jobs.publish("c"), paxledger::ClosedError);
 }
 
+TEST(InstalledClient, PublishesAStreamInItsOrderAndStopsAtAFailure) {
+  Client db("cluster.yaml");
+  const auto events = db.topic("stream");
+  const auto value_of = [](std::size_t index) {
+    return index == 5000 ? std::string(3 << 20, 'x') : std::to_string(index);
+  };
+  auto reader = events.subscribe();
+  paxledger::Publisher publisher = events.publisher();
+  publisher.publish(value_of(0));
+  EXPECT_EQ(reader.next(20s).value().value, "0") << "a lone message needs no flush";
+  for (std::size_t i = 1; i < 20'000; ++i) publisher.publish(value_of(i));
+  EXPECT_EQ(publisher.flush(), 20'000U);
+  for (std::size_t i = 1; i < 20'000; ++i)
+    ASSERT_TRUE(reader.next(20s).value().value == value_of(i)) << i;
+
+  EXPECT_THAT([&] { publisher.publish(std::string((64 << 20) + 1, 'x')); },
+              Throws<paxledger::TooLarge>(testing::Field(&paxledger::Exception::written, 20'000U)));
+  EXPECT_THROW(publisher.publish("later"), paxledger::TooLarge);
+  EXPECT_EQ(events.count(), 20'000U);
+  events.retain({});
+  EXPECT_FALSE(db.topics("stream").at("stream").retention.is_default);
+  events.retain({.is_default = true});
+  EXPECT_TRUE(db.topics("stream").at("stream").retention.is_default);
+
+  Client other("cluster.yaml");
+  paxledger::Publisher unflushed = other.topic("stream").publisher();
+  for (int i = 0; i < 100; ++i) unflushed.publish("more");
+  other.close();
+  EXPECT_EQ(events.count(), 20'100U);
+  events.remove();
+
+  Client lost("cluster.yaml");
+  lost.topic("stream").publisher({.timeout = 1ns}).publish("unseen");
+  EXPECT_THROW(lost.close(), paxledger::Exception);
+}
+
 TEST(InstalledClient, WorksOnJobsAndSetsBadOnesAside) {
   Client db("cluster.yaml");
   const auto mail = db.topic("mail");
@@ -595,7 +631,7 @@ TEST(InstalledClient, RepliesToRequests) {
 
 // A copy would read the bytes, and so crash.
 TEST(InstalledClient, RefusesOversizedInputBeforeItCopiesIt) {
-  constexpr std::size_t kBytes = std::size_t{64} << 20;
+  constexpr std::size_t kBytes = std::size_t{128} << 20;
   void* const memory = ::mmap(nullptr, kBytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   ASSERT_EQ(::mprotect(static_cast<char*>(memory) + kBytes / 2, kBytes / 2, PROT_NONE), 0);
   const std::string_view huge(static_cast<const char*>(memory), kBytes);

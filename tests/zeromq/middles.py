@@ -10,7 +10,7 @@ from typing import Any
 import psutil
 
 from accounting.record import Topic
-from accounting.store import messages_of, replies_of
+from accounting.store import count_of, messages_of, replies_of
 from cluster import COMMAND, Cluster, Server
 from peers import SOURCES
 from waiting import wait_until
@@ -61,10 +61,15 @@ class Fronts:
         """Fill in what the cluster has stored for a topic."""
 
         def changes(part: str) -> list[dict[str, Any]]:
-            return self.cluster.json("history", "--prefix", f"{topic.name}#{part}/")["changes"]
+            return self.cluster.json("history", "--prefix", f"{topic.name}#{part}")["changes"]
 
-        topic.stored = messages_of(changes("topic/message"))
-        topic.replies = replies_of(changes("reply"))
+        publishes = changes("topic/published")
+        if count := count_of(publishes):
+            reading = "subscribe", topic.name, "--since", "all", "--limit", count, "-o", "json"
+            lines = self.cluster.command(*reading).stdout.splitlines()
+            assert len(lines) == count, f"{len(lines)} of {count} messages can be read"
+            topic.stored = messages_of([json.loads(line) for line in lines], publishes)
+        topic.replies = replies_of(changes("reply/"))
 
     def close(self) -> None:
         for front in self.started:

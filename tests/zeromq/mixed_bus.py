@@ -12,7 +12,6 @@ from typing import Any
 from accounting import audit
 from accounting.causes import Findings
 from accounting.record import SENDERS, Fault, Frames, Kind, Program, Topic, split_envelope
-from accounting.store import number_in
 from cluster import Cluster
 from middles import Fronts, loopback
 from peers import GENERAL_LIBRARIES, LIBRARIES, Peer
@@ -161,19 +160,24 @@ class Bus:
         self.settled_at = began
 
     def _await_groups(self) -> None:
-        """Wait until the groups have acknowledged what they have now, which deletes it."""
+        """Wait until the groups have acknowledged what they have now."""
         for topic in "jobs", "calls":
-            newest = self._number_at_an_end(topic, "--reverse")
+            self._group_of(topic)  # An answer shows that earlier publishes have ended.
+            began = time.time()
             wait_until(
-                f"the group of {topic} has acknowledged the message {newest}",
-                lambda t=topic, n=newest: not 0 < self._number_at_an_end(t) <= n,
+                f"the group of {topic} has acknowledged its messages",
+                lambda t=topic, moment=began: self._has_finished(t, moment),
                 PATIENCE_S,
                 interval=0.2,
             )
 
-    def _number_at_an_end(self, topic: str, *options: str) -> int:
-        scan = ("scan", f"{topic}#topic/message/", "--limit", 1, "--timeout", "60s", *options)
-        return sum(map(number_in, self.cluster.json(*scan)["items"]))
+    def _group_of(self, topic: str) -> dict[str, Any]:
+        return self.cluster.json("topic", topic, "--timeout", "60s")["groups"][0]
+
+    def _has_finished(self, topic: str, moment: float) -> bool:
+        asked_at = time.time()
+        age = self._group_of(topic)["oldest_age_s"]
+        return age is None or asked_at - age > moment
 
     def _require_processes(self) -> None:
         for name, peer in self.peers.items():

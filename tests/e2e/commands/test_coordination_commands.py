@@ -146,7 +146,7 @@ def test_a_lock_guards_the_writes_of_its_command_by_default(one):
         said = shell(one.root, f"PAXLEDGER_LOCK='{key}' paxledger {line}", COMPARE_FAILED).stderr
         assert "the lock 'l' is lost" in said and "unset PAXLEDGER_LOCK" in said
     assert one.json("get", "k")["value"] == "1"
-    assert one.command("scan", "t#topic/message/", "--count").stdout == "1\n"
+    assert one.json("topic", "t")["messages"] == 1
 
 
 def test_a_lock_guards_import_and_undo(one):

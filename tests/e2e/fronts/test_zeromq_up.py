@@ -9,6 +9,7 @@ import shutil
 import socket
 import subprocess
 import threading
+from functools import partial
 
 import pytest
 import zmq
@@ -17,6 +18,7 @@ import paxledger
 from cluster import COMMAND, ROOT
 from slow_callers import port_connector, slow_callers
 from waiting import wait_until
+from zeromq_front import stored_values
 from zeromq_probe import fetch, publish
 
 USAGE, OTHER = 2, 8
@@ -158,16 +160,9 @@ def test_a_restart_loses_nothing_of_a_pub_socket(make_bus):
         finally:
             is_done.set()
             sender.join()
-        with paxledger.Client(bus.cluster.config) as db:
-
-            def stored():
-                changes = db.history(prefix="scans#topic/message/")
-                return [
-                    each.value for each in sorted(changes, key=lambda each: each.key) if each.value
-                ]
-
-            wait_until("the last one is stored", lambda: sent[-1] in stored(), 60, 0.2)
-            assert stored() == sent
+        stored = partial(stored_values, bus.cluster, "scans")
+        wait_until("the last one is stored", lambda: sent[-1] in stored(), 60, 0.2)
+        assert stored() == sent
     assert len(pids) == 3 and not refused, "a front listens at all times"
 
 

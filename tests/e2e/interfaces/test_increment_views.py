@@ -87,8 +87,7 @@ def test_every_view_has_the_increments_of_transactions(make_cluster, tmp_path):
     assert "transaction(increment n by -4 for 3600000 ms)" in operations
     assert "edit_topic(mail: purge)" in operations
     assert [each["value"] for each in cluster.json("history", "n")["changes"]] == ["6", "-4"]
-    changes = cluster.json("history", "--prefix", "mail#topic/message/")["changes"]
-    assert [each.get("value") for each in changes] == [None, "hello"]
+    assert "hello" in cluster.command("subscribe", "mail", "--since", "all", "--limit", 1).stdout
     cluster.json("export", tmp_path / "history.json")
     assert cluster.json("verify", tmp_path / "history.json")["ok"]
     subprocess.run([*audit, cluster.data_dir], check=True)

@@ -12,7 +12,8 @@ import zmq
 from waiting import wait_until
 from zeromq_front import SETTINGS, RawPeer, numbered, receive, send_all
 
-TOO_LARGE = bytes(2 << 20)
+TWO_MIB = bytes(2 << 20)
+MESSAGE_BYTES_MAX = 64 << 20
 
 
 def wait_refused(front, kind, index=0, **counts):
@@ -67,16 +68,28 @@ def test_a_message_that_is_too_large_or_cut_is_dropped_whole(bus):
     cut.close()
 
     requester = bus.connect(zmq.REQ, front.address, req_correlate=True)
-    for frames in ([TOO_LARGE], [b"a", TOO_LARGE, b"b"], [b""] * 1001, [b"x"] * 5000):
+    huge = bytes(MESSAGE_BYTES_MAX + (1 << 20))
+    one_more = huge[: MESSAGE_BYTES_MAX + 1]
+    for frames in ([huge], [b"a", huge, b"b"], [one_more], [b""] * 1001, [b"x"] * 5000):
         requester.send_multipart(frames)
         assert requester.recv() == b"error: too large"
-    largest = TOO_LARGE[: -212 - 4 * len(front.topic)]
-    requester.send(largest + b"x")
-    assert requester.recv() == b"error: too large"
-    requester.send(largest)
+    requester.send(b"next")
     assert requester.recv().isdigit()
-    assert subscriber.recv() == largest
+    assert subscriber.recv() == b"next"
     wait_refused(front, "refused_messages", too_large=3, too_many_frames=2, incomplete=1)
+
+
+@pytest.mark.long
+def test_many_senders_of_the_largest_message_take_turns(own_bus, make_cluster):
+    cluster = make_cluster(1, settings="history: keep\n").start()
+    front = own_bus.front(cluster=cluster).start()
+    largest = bytes(MESSAGE_BYTES_MAX)
+    senders = [own_bus.connect(zmq.REQ, front.address, rcvtimeo=120_000) for _ in range(6)]
+    for sender in senders:
+        sender.send(largest, copy=False)
+    numbers = [int(sender.recv()) for sender in senders]
+    assert len(set(numbers)) == 6 and not front.status()["entries"][0]["refused_peers"]
+    front.assert_peak_memory_below(450)
 
 
 @pytest.mark.long
@@ -84,9 +97,9 @@ def test_a_huge_message_is_skipped_without_buffering(bus):
     front = bus.front().start()
     peer = bus.raw(front.address).handshake(b"DEALER")
     peer.send(b"before")
-    peer.socket.sendall(struct.pack(">BQ", 2, 128 * len(TOO_LARGE)))
+    peer.socket.sendall(struct.pack(">BQ", 2, 128 * len(TWO_MIB)))
     for _ in range(128):
-        peer.socket.sendall(TOO_LARGE)
+        peer.socket.sendall(TWO_MIB)
     peer.send(b"after")
     before, refusal, after = (peer.receive()[0] for _ in range(3))
     assert refusal == b"error: too large" and int(before) < int(after)
@@ -98,7 +111,7 @@ def test_unfinished_messages_cannot_fill_the_memory(bus):
     front = bus.front().start()
     for _ in range(140):
         peer = bus.raw(front.address).handshake(b"PUSH")
-        peer.socket.sendall(peer.frame(TOO_LARGE)[:-1])
+        peer.socket.sendall(peer.frame(TWO_MIB)[:-1])
     entry = front.wait_entry("some are closed", lambda entry: entry["connections"]["PUSH"] == 128)
     assert "256 MiB" in entry["last_refusal"]
 
@@ -169,7 +182,7 @@ def test_a_request_that_kills_its_workers_or_whose_reply_is_too_large_gets_an_er
     worker = bus.connect(zmq.REP, front.address)
     requester.send(b"call")
     worker.recv()
-    worker.send(TOO_LARGE)
+    worker.send(TWO_MIB)
     assert requester.recv() == b"error: the reply is too large"
 
 

@@ -1,6 +1,7 @@
 """The ZeroMQ front beside a cluster that fails, fills up, forgets, or has other clients."""
 
 import contextlib
+import itertools
 import shutil
 import socket
 import struct
@@ -14,10 +15,11 @@ import paxledger
 from cluster import COMMAND
 from mirrors import Mirror
 from waiting import wait_until
-from zeromq_front import SETTINGS, numbered, receive, send_all
+from zeromq_front import SETTINGS, numbered, receive, send_all, stored_at
 
 pytestmark = pytest.mark.long
 SMALL = "history: keep\nlimits: {data_bytes: 1MiB, checkpoint_bytes: 256KiB}\n"
+SMALL_BUDGET = "history: keep\nlimits: {message_bytes: 2MiB}\n"
 
 
 def attention(front):
@@ -48,9 +50,7 @@ def test_each_message_is_stored_once_and_in_order_through_failures_of_nodes(own_
 def check_numbers(cluster, front, dealer, values):
     with paxledger.Client(cluster.config) as db:
         for value in values:
-            number = int(dealer.recv())
-            key = f"{front.topic}#topic/message/{number:020}"
-            assert [each.value for each in db.history(key) if not each.deleted] == [value]
+            assert stored_at(db, front, int(dealer.recv())) == value
 
 
 def test_a_batch_with_an_unknown_outcome_is_stored_once_after_its_session(own_bus, make_cluster):
@@ -122,7 +122,7 @@ def test_it_starts_in_an_outage_and_a_stop_admits_what_is_not_stored(own_bus, ma
     send_all(pusher, numbered(10))
     cluster.start()
     assert receive(worker, 10) == receive(subscriber, 10) == numbered(10)
-    assert cluster.client().get(f"{front.topic}#topic/until_acked".encode()).value == b"true"
+    assert cluster.client().get(f"{front.topic}#topic/transient".encode()).value == b"true"
 
     cluster.stop()
     send_all(pusher, numbered(3))
@@ -152,37 +152,45 @@ def test_a_connect_entry_stays_connected_through_an_outage(own_bus, make_cluster
     front.wait_entry("it gives way", lambda entry: entry["state"] == "standby")
 
 
-def test_at_the_data_limit_it_buffers_until_workers_make_room(own_bus, make_cluster):
-    cluster = make_cluster(1, settings=SMALL).start()
-    front = own_bus.front({"group": "workers"}, cluster=cluster).start()
-    messages = numbered(3000, size=1000)
-    send_all(own_bus.connect(zmq.PUSH, front.address), messages)
-    wait_until("it says why", lambda: "limit" in front.status()["cluster_problem"])
-    assert front.topic in attention(front)
+def test_a_full_topic_waits_for_its_workers_and_stops_no_other(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SMALL_BUDGET).start()
+    front = own_bus.front({"group": "workers"}, {"topic": "calls", "group": "g"}, cluster=cluster)
+    front.start()
+    messages = numbered(4000, size=10_000)
+    send_all(own_bus.connect(zmq.PUSH, front.address, sndhwm=0), messages)
+    front.wait_entry("it stops reading", lambda entry: entry["paused"])
+    assert "limit" in front.status()["cluster_problem"] and front.topic in attention(front)
+
+    requester, worker = (own_bus.connect(kind, front.addresses[1]) for kind in (zmq.REQ, zmq.REP))
+    requester.send(b"call")
+    worker.send(worker.recv().upper())
+    assert requester.recv() == b"CALL"
     assert receive(own_bus.connect(zmq.PULL, front.address), len(messages)) == messages
     wait_until("the problem is over", lambda: not front.status()["cluster_problem"])
 
 
-def test_a_front_that_starts_at_the_data_limit_lets_workers_make_room(own_bus, make_cluster):
+def test_a_front_that_starts_at_the_data_limit_serves_its_workers(own_bus, make_cluster):
     cluster = make_cluster(1, settings=SMALL).start()
     with paxledger.Client(cluster.config) as db:
-        jobs, count = db.topic("jobs"), 0
-        jobs.retain(until_acked=True)
+        db.topic("jobs").add_group("workers")
+        count = db.topic("jobs").publish_many(numbered(100))
         for size in (50_000, 1000, 1):
-            with contextlib.suppress(paxledger.TooLarge):
-                while jobs.publish(bytes(size)):
-                    count += 1
+            with contextlib.suppress(paxledger.DataLimit):
+                for number in itertools.count():
+                    db.put(f"filler/{size}/{number}", bytes(size))
     news = {"topic": "news", "subscriber": "archive"}
     front = own_bus.front(news, {"topic": "jobs", "group": "workers"}, cluster=cluster).start()
     subscriber = own_bus.subscribe(front)
     own_bus.connect(zmq.PUSH, front.address).send(b"it waits for room")
     receive(own_bus.connect(zmq.PULL, front.addresses[1]), count)
+    cluster.json("delete", "--prefix", "filler/", "--yes")
     assert subscriber.recv() == b"it waits for room"
 
 
 def test_after_a_prune_a_subscriber_counts_the_gap_and_continues(own_bus, make_cluster):
     cluster = make_cluster(1, settings=SETTINGS).start()
     front = own_bus.front({"subscriber": "archive"}, cluster=cluster).start()
+    cluster.json("topic", front.topic, "--keep", 1000)
     pusher = own_bus.connect(zmq.PUSH, front.address)
     send_all(pusher, numbered(5000))
     front.wait_stored(5000)
@@ -199,6 +207,7 @@ def test_a_subscriber_gets_what_was_kept_at_its_start_or_counts_a_gap(
 ):
     cluster = make_cluster(1, settings=SETTINGS).start()
     front = own_bus.front({"topic": "t"}, cluster=cluster).start()
+    cluster.json("topic", "t", "--keep", 1000)
     pusher = own_bus.connect(zmq.PUSH, front.address)
     send_all(pusher, numbered(1000))
     front.wait_stored(1000)
@@ -233,6 +242,7 @@ def check_gap(bus, front, cause):
 def test_after_a_restore_a_subscriber_counts_the_gap_and_continues(own_bus, make_cluster):
     cluster = make_cluster(1, settings=SETTINGS).start()
     front = own_bus.front({"subscriber": "archive"}, cluster=cluster).start()
+    cluster.json("topic", front.topic, "--keep", 1000)
     send_all(own_bus.connect(zmq.PUSH, front.address), numbered(5000))
     front.wait_stored(5000)
     cluster.json("backup", cluster.root / "saved.backup")
@@ -251,6 +261,7 @@ def test_messages_that_only_resend_would_repeat_are_no_gap(own_bus, make_cluster
     cluster = make_cluster(1, settings=SETTINGS).start()
     entries = [{"topic": "t", "subscriber": "archive", "resend": 1000}]
     front = own_bus.front(*entries, cluster=cluster).start()
+    cluster.json("topic", "t", "--keep", 1000)
     reader = own_bus.subscribe(front)
     send_all(own_bus.connect(zmq.PUSH, front.address), numbered(2000))
     receive(reader, 2000)
@@ -311,47 +322,49 @@ def test_a_running_front_continues_with_a_cluster_that_was_wiped(own_bus, make_c
         wait_until("it delivers again", lambda reader=reader: is_received(b"new", reader), 40)
 
 
-def test_only_a_new_topic_gets_a_retention(bus):
+def test_a_prune_takes_only_what_no_reader_needs_of_the_fronts_topics(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    front = own_bus.front({"subscriber": "archive"}, {"topic": "unread"}, cluster=cluster).start()
+    for index, address in enumerate(front.addresses):
+        send_all(own_bus.connect(zmq.PUSH, address), numbered(5000))
+        front.wait_stored(5000, index)
+    cluster.json("prune", "--before", "now", "--yes")
+    cluster.stop()
+    cluster.start()
+    assert receive(own_bus.subscribe(front), 5000) == numbered(5000)
+    assert front.status()["entries"][0]["gaps"] == 0
+    assert cluster.json("topic", "unread")["messages"] == 0
+
+
+def test_only_a_new_topic_becomes_transient_and_no_retention_changes(bus):
     with paxledger.Client(bus.cluster.config) as db:
         db.topic("old").publish(b"message")
-        db.topic("limited").retain(count=5)
+        db.topic("limited").retain(count=1000)  # what fronts of 0.6.0 chose
         topics = {"new": {}, "queue": {"group": "workers"}, "old": {}, "limited": {"group": "g"}}
         front = bus.front(*({"topic": name, **more} for name, more in topics.items())).start()
-
-        def stored(key):
-            return bus.cluster.client().get(key.encode()).value
-
-        assert stored("new#topic/retention") == b'{"keep":1000,"keep_for_ms":0}'
-        assert stored("queue#topic/until_acked") and stored("queue#topic/group/workers#cursor")
-        assert not stored("old#topic/retention") and not stored("limited#topic/until_acked")
-    assert front.log_text().count("grows without a limit") == 1
+        found = db.topics()
+        assert [name for name in topics if db.get(f"{name}#topic/transient")] == ["new", "queue"]
+        assert [name for name in topics if not found[name].is_default] == ["limited"]
+        assert list(found["queue"].groups) == ["workers"]
     wait_until("the front logs it", lambda: "topic old grows" in front.log_text())
+    assert front.log_text().count("grows until it is full") == 1
 
 
-@pytest.mark.parametrize("way", ["add_group", "subscribe", "old client"])
-def test_the_first_group_ends_the_retention_that_the_front_chose(bus, way):
-    front = bus.front({}).start()
+def test_the_count_that_an_old_front_chose_becomes_the_default_once(bus):
     with paxledger.Client(bus.cluster.config) as db:
-        jobs = db.topic(front.topic)
-        if way == "add_group":
-            jobs.add_group("g")
-        elif way == "subscribe":
-            jobs.subscribe("g").close()
-        else:
-            db.put(f"{front.topic}#topic/group/g#cursor", f'"{0:020}"')
-            wait_until("the front sees it", lambda: db.get(f"{front.topic}#topic/until_acked"))
-        jobs.publish_many([b"job"] * 3000)
-        assert jobs.groups()["g"].waiting == 3000
+        for name in "upgraded", "chosen":
+            db.topic(name).retain(count=1000)
+            db.put(f"{name}#topic/former_default", "true")  # as the conversion does
+        db.topic("chosen").retain(count=1000)
 
+        def defaults_after_a_start():
+            assert bus.front({"topic": "upgraded"}, {"topic": "chosen"}).start().stop() == 0
+            return [db.topics()[name].is_default for name in ("upgraded", "chosen")]
 
-def test_a_group_leaves_the_retention_that_a_user_chose(bus):
-    front = bus.front({}).start()
-    with paxledger.Client(bus.cluster.config) as db:
-        jobs = db.topic(front.topic)
-        jobs.retain(count=1000)  # the number that the front has chosen
-        jobs.add_group("g")
-    topic = bus.cluster.json("topic", front.topic)
-    assert (topic["keep"], topic["until_acked"]) == (1000, False)
+        assert defaults_after_a_start() == [True, False]
+        assert db.get("upgraded#topic/transient")
+        db.topic("upgraded").retain(count=1000)
+        assert defaults_after_a_start() == [False, False]
 
 
 def test_a_rewind_reaches_a_connected_subscriber(bus):

@@ -1,13 +1,15 @@
 """The three patterns of zmq_proxy, with unchanged pyzmq sockets of every type."""
 
 import contextlib
+import random
 import threading
 
 import pytest
 import zmq
 
+import paxledger
 from waiting import wait_until
-from zeromq_front import numbered, receive, send_all
+from zeromq_front import numbered, receive, send_all, stored_at
 
 ODD_MESSAGES = [
     [b""],
@@ -80,8 +82,6 @@ def test_a_reply_has_the_number_of_the_stored_message_and_the_envelope(bus):
     requester = bus.connect(zmq.REQ, front.address, req_correlate=True)
     requester.send(b"first")
     number = int(requester.recv())
-    key = f"{front.topic}#topic/message/{number:020}".encode()
-    assert bus.cluster.client().get(key).value == b"first"
 
     dealer = bus.connect(zmq.DEALER, front.address)
     dealer.send_multipart([b"id", b"", b"body", b"", b"more"])
@@ -91,12 +91,34 @@ def test_a_reply_has_the_number_of_the_stored_message_and_the_envelope(bus):
     assert [reply[:-1] for reply in replies] == [[b"id", b""], [], []]
     numbers = [int(reply[-1]) for reply in replies]
     assert number < numbers[0] < numbers[1] < numbers[2]
-    stored = bus.cluster.client().get(f"{front.topic}#topic/message/{numbers[0]:020}".encode())
-    assert stored.value == b"\xc1\x93\xc4\x04body\xc4\x00\xc4\x04more"
+    with paxledger.Client(bus.cluster.config) as db:
+        assert stored_at(db, front, number) == b"first"
+        assert stored_at(db, front, numbers[0]) == b"\xc1\x93\xc4\x04body\xc4\x00\xc4\x04more"
+
+
+def test_a_large_message_keeps_its_place_in_all_three_patterns(bus):
+    front = bus.front({}, {"group": "workers"}, {"topic": "calls", "group": "workers"}).start()
+    image = random.Random(1).randbytes(1920 * 1080 * 3)
+    messages = [[b"image", b"before"], [b"image", image], [image[::-1]], [b"image", b"after"]]
+    everything = bus.subscribe(front)
+    some = bus.connect(zmq.SUB, front.address, subscribe=b"image")
+    front.wait_connections(SUB=2)
+    pusher = bus.connect(zmq.PUSH, front.address)
+    for message in messages:
+        pusher.send_multipart(message)
+    for reader in everything, bus.connect(zmq.PULL, front.addresses[1]):
+        assert [reader.recv_multipart() == message for message in messages] == [True] * 4
+    assert [len(some.recv_multipart()[1]) for _ in range(3)] == [6, len(image), 5]
+
+    requester, worker = (bus.connect(kind, front.addresses[2]) for kind in (zmq.REQ, zmq.REP))
+    requester.send(image)
+    worker.send(b"same" if worker.recv() == image else b"different")
+    assert requester.recv() == b"same"
 
 
 def test_a_stalled_subscriber_misses_nothing_and_delays_nobody(bus):
     front = bus.front().start()
+    front.command("topic", front.topic, "--keep", 1000)
     stalled = bus.subscribe(front, rcvhwm=1, rcvbuf=4096)
     quick = bus.subscribe(front)
     messages = numbered(3000, size=3000)  # The topic keeps only a third of them.
@@ -138,8 +160,10 @@ def test_workers_share_a_pipeline_and_unconfirmed_messages_go_back(bus):
     assert sorted(got + unconfirmed) == sorted(numbered(90))
     silent.close()
     assert sorted(receive(workers[0], 15) + receive(workers[1], 15)) == sorted(unconfirmed)
-    first = f"{front.topic}#topic/message/"
-    wait_until("all are deleted", lambda: first not in front.command("scan", first).stdout)
+    wait_until(
+        "all are acknowledged",
+        lambda: bus.cluster.json("topic", front.topic)["groups"][0]["open"] == 0,
+    )
 
 
 def test_each_request_of_a_dealer_gets_its_own_reply(bus):

@@ -10,9 +10,8 @@ import time
 import pytest
 import zmq
 
-import paxledger
 from waiting import scaled, wait_until
-from zeromq_front import SETTINGS, numbered, receive, send_all
+from zeromq_front import SETTINGS, numbered, receive, send_all, stored_values
 
 pytestmark = pytest.mark.long
 
@@ -92,18 +91,13 @@ def move_a_sender_while_the_cluster_is_paused(bus, cluster):
     return old, new
 
 
-def stored(cluster, front):
-    with paxledger.Client(cluster.config) as db:
-        return [entry.value for entry in db.scan(f"{front.topic}#topic/message/")]
-
-
 def test_a_sender_does_not_overtake_its_messages_in_the_old_front(own_bus, make_cluster):
     cluster = make_cluster(1, settings=SETTINGS).start()
     old, new = move_a_sender_while_the_cluster_is_paused(own_bus, cluster)
     cluster.node(1).resume()
     assert old.wait_exit() == 0
     new.wait_stored(1)
-    assert stored(cluster, new) == numbered(4)
+    assert stored_values(cluster, new.topic) == numbered(4)
 
 
 def test_a_paused_old_front_does_not_hold_up_the_new_one_for_ever(own_bus, make_cluster):
@@ -151,7 +145,7 @@ def test_a_stop_waits_for_the_end_of_a_message(bus):
     pusher.socket.sendall(message[5:])
     pusher.wait_closed()
     assert front.wait_exit() == 0
-    assert "two halves" in front.command("scan", f"{front.topic}#topic/message/").stdout
+    assert stored_values(bus.cluster, front.topic) == [b"two halves"]
 
 
 def test_a_busy_requester_comes_through_restarts(bus):

@@ -1,4 +1,4 @@
-"""Reads what the cluster stored from the JSON of `scan` and `history`.
+"""Reads what the cluster stored from the JSON of `subscribe` and `history`.
 
 It decodes the frames itself (docs/reference/topics.md), and so shares no code with the front.
 """
@@ -6,6 +6,8 @@ It decodes the frames itself (docs/reference/topics.md), and so shares no code w
 from __future__ import annotations
 
 import base64
+import json
+from bisect import bisect_left
 from collections import defaultdict
 from datetime import datetime
 from typing import Any
@@ -39,19 +41,31 @@ def _frames_in(row: dict[str, Any]) -> Frames:
 
 
 def number_in(row: dict[str, Any]) -> int:
-    """Return the number at the end of the key of a message or a reply."""
+    """Return the number at the end of the key of a reply."""
     return int(row["key"].rsplit("/", 1)[1])
 
 
-def messages_of(rows: list[dict[str, Any]]) -> list[Stored]:
-    """Return the messages among the items or changes of `TOPIC#topic/message/`, in their order."""
-    messages = []
-    for row in rows:
-        if not row.get("deleted"):
-            text = row.get("time", "").replace("Z", "+00:00")
-            time = datetime.fromisoformat(text).timestamp() if text else None
-            messages.append(Stored(number_in(row), _frames_in(row), time))
-    return sorted(messages, key=lambda message: message.number)
+def count_of(publishes: list[dict[str, Any]]) -> int:
+    """Return how many messages the changes of the key `TOPIC#topic/published` have added."""
+    return sum(run[1] for change in publishes for run in json.loads(change["value"])["runs"])
+
+
+def messages_of(
+    rows: list[dict[str, Any]], publishes: list[dict[str, Any]] | None = None
+) -> list[Stored]:
+    """Return the messages that `subscribe` has printed.
+
+    With the changes of the key `TOPIC#topic/published`, each has the time of its block.
+    """
+    times = sorted(
+        (change["revision"], datetime.fromisoformat(change["time"].replace("Z", "+00:00")))
+        for change in publishes or []
+    )
+
+    def time_of(number: int) -> float | None:
+        return times[bisect_left(times, (number,))][1].timestamp() if times else None
+
+    return [Stored(row["revision"], _frames_in(row), time_of(row["revision"])) for row in rows]
 
 
 def replies_of(changes: list[dict[str, Any]]) -> dict[int, list[Frames]]:
