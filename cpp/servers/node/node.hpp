@@ -238,6 +238,7 @@ class Node {
   void change_voters(net::ConnectionId connection, const wire::AdminRequest& request);
   void move_lead(net::ConnectionId connection, const wire::AdminRequest& request);
   void audit_history(net::ConnectionId connection, const wire::AdminRequest& request);
+  void read_for_backup(net::ConnectionId connection, const wire::AdminRequest& request);
   void set_fault(net::ConnectionId connection, const wire::AdminRequest& request);
   void answer_trace(net::ConnectionId connection, const wire::AdminRequest& request);
   void start_verify(net::ConnectionId connection, const wire::AdminRequest& request);

@@ -118,6 +118,9 @@ void Node::take(HistoryAnswered& event) {
     answer->body = SharedBytes(
         signer_->sign_answer(configuration_.cluster_id, Digest::from(answer->body.view())));
   }
+  auto* const places = event.page ? std::get_if<kv::PlacesAnswer>(&*event.page) : nullptr;
+  if (places != nullptr && places->count > 0 && places->problem.empty())
+    places->note = signer_->sign_answer(configuration_.cluster_id, places->digest);
   service_->answer_from_disk(event.read, std::move(event.page));
 }
 

@@ -2,16 +2,11 @@
 
 #include "core/kv/commands/command.hpp"
 #include "core/kv/topics/run_writer.hpp"
+#include "core/kv/topics_as_keys/old_messages.hpp"
 #include "core/kv/topics_as_keys/status.hpp"
 
 namespace paxledger::kv {
 namespace {
-
-std::uint64_t time_left_ms(const Tree& tree, const Entry& message, ClusterTime now) {
-  const auto lease = message.lease == kNoLease ? std::nullopt : Leases::find(tree, message.lease);
-  if (!lease) return 0;
-  return (lease->deadline.value() - std::min(lease->deadline, now).value()) / 1000 + 1;
-}
 
 // Adds the first messages of a topic, and returns whether they are all.
 bool collect_messages(const Tree& tree, const TopicKeys& topic, ClusterTime now,
@@ -19,56 +14,28 @@ bool collect_messages(const Tree& tree, const TopicKeys& topic, ClusterTime now,
   NumberedWalk each(tree, topic.message_prefix());
   for (; each; each.advance()) {
     const std::string_view value = each.entry.value;
-    // No publish has made such a key. As a run, a number of the future would be given out twice.
-    if (value.size() > kStoredMessageBytesMax || each.number > each.entry.revision) continue;
+    if (!as_keys::is_published(each.number, each.entry)) continue;
     if (!runs.has_room(value.size(), bytes_goal)) return false;
-    const auto mark = as_keys::time_mark_of(tree, topic, each.number);
-    runs.add({.first = each.number,
-              .time_ms = decimal_in(mark.value_or(Entry()).value),
-              .ttl_ms = time_left_ms(tree, each.entry, now)},
-             value);
+    const LeaseId id = each.entry.lease;
+    const auto lease = id == kNoLease ? std::nullopt : Leases::find(tree, id);
+    runs.add(as_keys::carried_run_of(tree, topic, each.number, lease, now), value);
   }
   return true;
 }
 
-// The form with keys does not record what it has dropped. So this is the highest number that its
-// retention may have dropped.
-Revision dropped_through(const Tree& tree, RunWriter& topic, Revision revision) {
-  const Retention retention = topic.retention();
-  const RunList list(tree, topic.keys().prefix);
-  const std::optional<Run> oldest = list.first_in(kAllNumbers);
-  // The newest time mark outlives all messages, so a topic without one has never had a message.
-  if (!oldest && !as_keys::time_mark_of(tree, topic.keys(), kNumberMax)) return {};
-  const Revision before_oldest = oldest ? number_before(oldest->first) : revision;
-  const bool may_be_full =
-      retention.keep != 0 && (list.summary().count >= retention.keep || retention.until_acked);
-  // An earlier retention may have dropped messages until the present one was set.
-  const Revision set_at = tree.find(topic.keys().retention_key()).value_or(Entry()).revision;
-  const Revision through =
-      may_be_full || retention.keep_for_ms != 0 ? before_oldest : std::min(before_oldest, set_at);
-  if (!retention.until_acked) return through;
-  Revision acknowledged = revision;
-  for (const GroupPlace& group : groups_of(tree, topic.keys(), kAckingGroupsMax))
-    acknowledged = std::min(acknowledged, group.cursor.value_or(revision));
-  return std::max(through, acknowledged);
-}
-
-// A user may have named the same. So only a front that serves the topic replaces it.
-bool is_former_default(const Retention& retention) {
-  constexpr std::uint64_t kKeptByFronts = 1000;
-  return retention.keep == kKeptByFronts && retention.keep_for_ms == 0 && !retention.until_acked;
-}
-
 void end_topic(WriteTransaction& writes, RunWriter& topic) {
   const TopicKeys& keys = topic.keys();
-  RunSummary history = RunList(writes.tree(), keys.prefix).summary();
+  const RunList list(writes.tree(), keys.prefix);
+  RunSummary history = list.summary();
+  const as_keys::KeptMessages kept{history.count, list.first_in(kAllNumbers).value_or(Run()).first};
   history.began = writes.began_at();
   history.dropped_through =
-      std::max(history.dropped_through, dropped_through(writes.tree(), topic, writes.began_at()));
+      std::max(history.dropped_through,
+               as_keys::dropped_through(writes.tree(), keys, kept, writes.began_at()));
   topic.set_history(history);
   writes.remove(Keys::of(KeyRange::of_prefix(as_keys::time_prefix(keys))));
   if (topic.retention().is_default) writes.put(keys.retention_key(), Retention().encode());
-  if (is_former_default(topic.retention())) writes.put(keys.former_default_key(), "true");
+  if (as_keys::is_former_default(topic.retention())) writes.put(keys.former_default_key(), "true");
   // An acknowledgement during the conversion has not found its message.
   if (topic.retention().until_acked) topic.sweep_from(Revision(1));
 }

@@ -85,14 +85,20 @@ bool BlockThread::is_urgent() const {
 void BlockThread::load(Height first, std::size_t bytes_max, Loaded loaded) {
   call([this, first, bytes_max, loaded = std::move(loaded)](BlockStore& store) -> Result<void> {
     auto blocks = store.read(first, bytes_max);
-    for (const Task& task : tasks_) {
-      if (!blocks || !blocks->empty()) break;
-      if (const auto* const waiting = std::get_if<Append>(&task))
-        blocks = read_unwritten(waiting->blocks, first, bytes_max);
-    }
+    if (blocks && blocks->empty()) blocks = waiting_blocks(first, bytes_max);
     loaded(std::move(blocks));
     return {};
   });
+}
+
+std::vector<SharedBytes> BlockThread::waiting_blocks(Height first, std::size_t bytes_max) const {
+  for (const Task& task : tasks_) {
+    const auto* const waiting = std::get_if<Append>(&task);
+    if (waiting == nullptr) continue;
+    auto blocks = read_unwritten(waiting->blocks, first, bytes_max);
+    if (!blocks.empty()) return blocks;
+  }
+  return {};
 }
 
 void BlockThread::call(std::function<Result<void>(BlockStore&)> work) {

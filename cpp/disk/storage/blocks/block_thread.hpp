@@ -63,6 +63,8 @@ class BlockThread {
   void append(std::vector<ledger::Block> blocks);
   // See BlockStore::read. Also gives blocks that wait for room.
   void load(Height first, std::size_t bytes_max, Loaded loaded);
+  // Returns those of the blocks from `first` on that wait for room. Only `work` of call() may ask.
+  [[nodiscard]] std::vector<SharedBytes> waiting_blocks(Height first, std::size_t bytes_max) const;
   // `done` may be empty.
   void sync(std::function<void(Height)> done = {});
   // See BlockStore::quarantine_from. A failure is fatal.

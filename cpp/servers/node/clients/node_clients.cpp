@@ -10,6 +10,7 @@
 #include "base/watchdog/watchdog.hpp"
 #include "network/wire/client/client_codec.hpp"
 #include "servers/node/clients/admin.hpp"
+#include "servers/node/clients/backup_messages.hpp"
 #include "servers/node/clients/history_audit.hpp"
 #include "servers/node/node.hpp"
 #include "servers/node/service/access.hpp"
@@ -147,6 +148,8 @@ void Node::serve(net::ConnectionId connection, std::string_view key,
     start_verify(connection, request);
   } else if (request.action == "history") {
     audit_history(connection, request);
+  } else if (request.action == "messages") {
+    read_for_backup(connection, request);
   } else if (request.action == "fault") {
     set_fault(connection, request);
   } else if (request.action == "faults") {
@@ -172,8 +175,8 @@ void Node::serve(net::ConnectionId connection, std::string_view key,
         Error{ErrorCode::bad_request,
               "unknown action \"" + printable(request.action) +
                   "\", expected status, queue, settings, trace, verify, history, fault, "
-                  "faults, voters, lead, prune, carry, prove, backup, dismiss, upgrade, leader or "
-                  "pulse"});
+                  "faults, voters, lead, prune, carry, prove, messages, backup, dismiss, upgrade, "
+                  "leader or pulse"});
   }
 }
 
@@ -230,6 +233,17 @@ void Node::audit_history(net::ConnectionId connection, const wire::AdminRequest&
   if (const auto request_id = service_->add_pending({connection, request.id, false})) {
     read_from_disk({.request = *request_id,
                     .history = HistoryRead{std::move(*audit), height()},
+                    .connection = connection,
+                    .deadline = deadline_of(request.budget_ms, now_)});
+  }
+}
+
+void Node::read_for_backup(net::ConnectionId connection, const wire::AdminRequest& request) {
+  auto query = parse_places_query(request.argument);
+  if (!query) return service_->refuse(connection, request.id, query.error());
+  if (const auto request_id = service_->add_pending({connection, request.id, false})) {
+    read_from_disk({.request = *request_id,
+                    .history = HistoryRead{std::move(*query), height()},
                     .connection = connection,
                     .deadline = deadline_of(request.budget_ms, now_)});
   }

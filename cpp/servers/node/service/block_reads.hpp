@@ -16,6 +16,7 @@
 #include "core/kv/changes/change_page.hpp"
 #include "core/kv/changes/diff.hpp"
 #include "core/kv/changes/past.hpp"
+#include "core/kv/runs/placed_messages.hpp"
 #include "core/kv/transactions/write_transaction.hpp"
 #include "network/net/clients/connection_id.hpp"
 
@@ -30,9 +31,9 @@ namespace paxledger::node {
 
 // The read must wait for its next turn.
 struct Unfinished {};
-// A kv::DiffPage has the digest of an answer, which is to be signed.
-using HistoryPage =
-    std::variant<kv::PastPage, kv::ChangePage, kv::CommandResult, kv::DiffPage, Unfinished>;
+// A kv::DiffPage and a kv::PlacesAnswer have the digest of an answer, which is to be signed.
+using HistoryPage = std::variant<kv::PastPage, kv::ChangePage, kv::CommandResult, kv::DiffPage,
+                                 kv::PlacesAnswer, Unfinished>;
 // A read that may take several turns. It keeps its own state, and gets a new reader for each.
 using LongRead = std::function<Result<HistoryPage>(history::Reader&)>;
 
@@ -44,7 +45,7 @@ struct MessageRead {
 
 // A client's request for the history, with the state that the replica answered with.
 struct HistoryRead {
-  std::variant<kv::PastQuery, kv::ChangeQuery, LongRead, MessageRead> query;
+  std::variant<kv::PastQuery, kv::ChangeQuery, LongRead, MessageRead, kv::PlacesQuery> query;
   Height height;
   Revision revision;
   SharedBytes entry;  // of a lookup: its key, if that exists (core/kv/entry.hpp)
@@ -68,9 +69,8 @@ struct ClientBlockRead {
 // Invariants:
 //  1. At most kPeersMax reads of peers and kClientsAtOnce of clients are running.
 //  2. At most kClientsMax reads of clients are running or waiting.
-//  3. Blocks, the history, watches, long reads and messages take turns, and within each kind the
-//  connections
-//     do. The reads of one kind and connection start in the order of their arrival.
+//  3. Blocks and each kind of HistoryRead take turns, and within each kind the connections do. The
+//     reads of one kind and connection start in the order of their arrival.
 class BlockReads {
  public:
   static constexpr std::size_t kPeersMax = 64;
@@ -103,7 +103,7 @@ class BlockReads {
 
   std::size_t peers_under_way_ = 0;
   std::size_t clients_under_way_ = 0;
-  std::array<Kind, 5> kinds_;
+  std::array<Kind, 1 + std::variant_size_v<decltype(HistoryRead::query)>> kinds_;
   std::size_t turn_ = 0;  // the kind that went last
   std::size_t waiting_ = 0;
 };

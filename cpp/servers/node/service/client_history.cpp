@@ -184,6 +184,9 @@ wire::ClientReply ClientService::reply_of(std::uint64_t id, Height height, Histo
   if (const auto* const diff = std::get_if<kv::DiffPage>(&page)) {
     return wire::ValueReply{id, {}, diff->until, height, SharedBytes(kv::encode_diff_page(*diff))};
   }
+  if (const auto* const places = std::get_if<kv::PlacesAnswer>(&page)) {
+    return wire::ValueReply{id, {}, {}, height, SharedBytes(places->encode())};
+  }
   auto& result = std::get<kv::CommandResult>(page);
   return wire::ValueReply{id, result.code, result.revision, height, std::move(result.value)};
 }

@@ -21,6 +21,7 @@
 #include "disk/storage/recovery/recovery.hpp"
 #include "disk/storage/sightings_file.hpp"
 #include "disk/upkeep/history_recovery.hpp"
+#include "servers/node/clients/backup_messages.hpp"
 #include "servers/node/clock.hpp"
 #include "servers/node/exit_codes.hpp"
 #include "servers/node/resources.hpp"
@@ -159,6 +160,17 @@ void end_the_node(const Error& error) {
   logging::critical("{}", storage::kDiskFailedAdvice);
   logging::flush();
   ::_exit(kExitDiskFailed);
+}
+
+// Runs in the block thread. It needs no room on the disk, and no index of the history.
+kv::PlacesAnswer answer_backup(upkeep::Upkeep& upkeep, const storage::BlockThread& thread,
+                               const kv::PlacesQuery& query) {
+  upkeep.hold_pin();
+  return answer_places(query, [&](Height first, std::size_t bytes_max) {
+    auto blocks = upkeep.read_blocks(first, bytes_max);
+    if (blocks && blocks->empty()) blocks = thread.waiting_blocks(first, bytes_max);
+    return blocks;
+  });
 }
 
 }  // namespace
@@ -323,6 +335,9 @@ void NodeStorage::read_for_client(ClientBlockRead read) {
   const std::size_t bytes_max = read.bytes_max;
   const auto answer = [this, read = std::move(read)]() -> Event {
     if (read.history) {
+      if (const auto* const places = std::get_if<kv::PlacesQuery>(&read.history->query))
+        return HistoryAnswered{read,
+                               HistoryPage(answer_backup(upkeep_->upkeep(), *blocks_, *places))};
       HistoryAnswered answered{read, upkeep_->answer(*read.history)};
       // Free the query's copy of the state here: it may take too long for the event loop.
       if (!answered.is_unfinished()) answered.read.history->query = {};
