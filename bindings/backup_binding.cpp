@@ -154,6 +154,7 @@ py::dict backup_fields(const BackupHandle& self) {
     fields["revision"] = saved.state->revision.value();
     fields["height"] = saved.state->checkpoint.height.value();
     fields["keys"] = saved.state->keys;
+    fields["messages"] = saved.state->messages.found;
     return fields;
   }
   fields["revision"] = saved.history->end.revision.value();

@@ -77,6 +77,32 @@ Result<void> copy_keys(const kv::Tree& tree, std::string_view front_user,
   return {};
 }
 
+// Returns a source that reads the folders of these nodes, either in their place or below `parent`.
+backup::EarlierMessages::Source blocks_of(const config::Configuration& old,
+                                          const std::vector<NodeId>& nodes,
+                                          const std::optional<std::filesystem::path>& parent) {
+  std::vector<std::string> directories;
+  directories.reserve(nodes.size());
+  for (const NodeId node : nodes) {
+    const std::filesystem::path own = old.node_directory(node);
+    directories.push_back(parent ? *parent / own.filename() : own);
+  }
+  return [directories, cluster = old.cluster_id](backup::MessageSearch& search) {
+    return backup::search_stored_blocks(directories, cluster, search);
+  };
+}
+
+Result<backup::EarlierMessages> find_messages(const config::Configuration& old,
+                                              const std::vector<NodeId>& nodes,
+                                              const kv::Tree& tree, bool accepts_loss) {
+  ASSIGN_OR_RETURN(messages,
+                   backup::EarlierMessages::search(tree, blocks_of(old, nodes, std::nullopt)));
+  if (!accepts_loss) RETURN_IF_ERROR(messages.check_complete("this machine"));
+  // The folders move before the messages are written.
+  messages.source = blocks_of(old, nodes, old_data_folder(old));
+  return messages;
+}
+
 }  // namespace
 
 Result<Recovered> recover(local_cluster::LocalCluster& cluster, const Connect& connect,
@@ -92,11 +118,15 @@ Result<Recovered> recover(local_cluster::LocalCluster& cluster, const Connect& c
   RETURN_IF_ERROR(rule_out_newer_state(survivors, stored.state.height()));
 
   const kv::Tree& tree = stored.state.store().tree();
+  observer.progress("looking for the messages");
+  ASSIGN_OR_RETURN(messages, find_messages(old, nodes, tree, choice.accepts_loss));
   backup::EarlierData data{.revision = stored.state.store().revision(),
+                           .origin = kv::Origin::of(tree),
+                           .time = stored.state.store().time(),
                            .lower_revisions = choice.lower_revisions,
-                           .is_in_place = true};
-  data.origin = kv::Origin::of(tree);
-  data.time = stored.state.store().time();
+                           .is_in_place = true,
+                           .accepts_loss = choice.accepts_loss,
+                           .messages = std::move(messages)};
   RETURN_IF_ERROR(backup::check_can_create(old, data));
   const std::string source = describe_recovered(nodes, stored);
   if (!choice.confirmed) {
@@ -113,7 +143,8 @@ Result<Recovered> recover(local_cluster::LocalCluster& cluster, const Connect& c
     // The user has confirmed that the last writes may be lost.
     RETURN_IF_ERROR(cluster.down(local_cluster::DataLoss::accept));
   }
-  Recovered made{.source = source, .height = stored.state.height()};
+  Recovered made{
+      .source = source, .height = stored.state.height(), .messages = data.messages.census};
   if (stored.known_through > made.height) made.lost_through = stored.known_through;
   data.copy = [&](const auto& put) {
     const auto front = config::read_configuration(old.etcd.credentials);

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "operations/admin/survivors.hpp"
+#include "operations/backup/files/message_search.hpp"
 #include "operations/backup/observer.hpp"
 
 namespace paxledger::admin {
@@ -17,6 +18,7 @@ namespace paxledger::admin {
 struct RecoveryChoice {
   bool confirmed = false;        // Without it, the error says what a recovery would give up.
   bool lower_revisions = false;  // as in backup::EarlierData
+  bool accepts_loss = false;     // Messages whose blocks no file here has may be left out.
 };
 
 struct Recovered {
@@ -26,9 +28,11 @@ struct Recovered {
   std::optional<Height> lost_through;  // the last block that is known to have existed, if higher
   std::size_t keys = 0;
   std::size_t leased_keys_left_out = 0;
+  backup::MessageCensus messages;
 };
 
-// Errors: configuration (not confirmed); those of survivors.hpp and of backup::create_cluster().
+// Errors: configuration (not confirmed); damaged (messages are missing); those of survivors.hpp and
+// of backup::create_cluster().
 [[nodiscard]] Result<Recovered> recover(local_cluster::LocalCluster& cluster,
                                         const Connect& connect, const RecoveryChoice& choice,
                                         const backup::Observer& observer);

@@ -4,6 +4,7 @@
 
 #include "base/try.hpp"
 #include "core/kv/topics/keys.hpp"
+#include "core/kv/topics_as_keys/status.hpp"
 #include "core/recipes/lock.hpp"
 
 namespace paxledger::importer {
@@ -22,13 +23,14 @@ RecipeKey recipe_key(std::string_view key, std::string_view value) {
   if (recipes::lock_queue(name).contains(key)) return {.is_claim = number != Revision(0)};
   const kv::TopicKeys topic(name);
   if (!key.starts_with(topic.prefix)) return {};
-  if (!key.starts_with(topic.groups_prefix()))
-    return {false, true,
-            key.starts_with(topic.time_prefix()) || key.starts_with(topic.id_prefix()) ? Revision(0)
-                                                                                       : number};
+  if (!key.starts_with(topic.groups_prefix())) {
+    const bool names_no_message =
+        key.starts_with(kv::as_keys::time_prefix(topic)) || key.starts_with(topic.id_prefix());
+    return {false, true, names_no_message ? Revision(0) : number};
+  }
   const std::string_view rest = key.substr(topic.groups_prefix().size());
   const kv::GroupKeys group{topic, std::string(rest.substr(0, rest.find('#')))};
-  return {key.starts_with(group.held_prefix()), true,
+  return {key.starts_with(group.held_prefix()) || key.starts_with(group.holder_prefix()), true,
           key == group.cursor_key() ? kv::GroupKeys::parse_cursor(value) : number};
 }
 
@@ -54,6 +56,13 @@ Result<bool> ImportFilter::admit(std::string_view key, std::string_view value, b
 }
 
 Result<void> ImportFilter::check_topic_key(std::string_view key, Revision message) {
+  // The key `published` stands for messages that a file of keys does not have.
+  if (kv::is_reserved_for_messages(key)) {
+    return Error{ErrorCode::bad_request,
+                 fmt::format("the topic {} has messages, which cannot be imported as keys. Move "
+                             "topics with `backup` and `restore`, or pass --topics skip",
+                             shorten(kv::topic_of(key)))};
+  }
   if (!choices_.topics.empty()) return check_message_number(key, message);
   return Error{
       ErrorCode::bad_request,

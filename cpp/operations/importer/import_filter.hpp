@@ -28,7 +28,7 @@ class ImportFilter {
       : read_revision_(std::move(read_revision)), choices_(std::move(choices)) {}
 
   // Whether to write the key. Errors: bad_request, if the user did not choose for such a key, or if
-  // its topic would lose later messages; those of a read.
+  // its topic has messages or would lose later ones; those of a read.
   [[nodiscard]] Result<bool> admit(std::string_view key, std::string_view value, bool has_lease);
   // Tells of the locks and claims that were skipped unasked.
   void warn(const Observer& observer) const;

@@ -33,6 +33,7 @@ class Backup:
         history_checked: False if the checkpoint that the client remembers was too old to prove
             that the history continues it. The signatures are checked in any case.
         keys: The number of keys; None with `history`.
+        messages: The number of messages; None with `history`. Finished ones are left out.
         first_revision: The oldest revision that `restore --at` reaches; None without `history`.
         history_revision: The file has every change after this revision; None without `history`.
         new_blocks: The number of blocks that this call has added.
@@ -45,6 +46,7 @@ class Backup:
     height: int
     history_checked: bool
     keys: int | None = None
+    messages: int | None = None
     first_revision: int | None = None
     history_revision: int | None = None
     new_blocks: int = 0
@@ -65,7 +67,7 @@ class BackupCalls(Caller):
         new_after: float | timedelta | None = None,
         timeout: float | None = None,
     ) -> Steps[Backup]:
-        """Save all keys and users to a file, which `paxledger restore` turns into a cluster.
+        """Save all keys, messages and users to a file, for `paxledger restore`.
 
         The file has every write that was acknowledged before the call. It is verified with the
         client's `keys` and `trust_file`. In a secured cluster, the user must be an administrator.

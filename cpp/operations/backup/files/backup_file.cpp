@@ -2,7 +2,6 @@
 
 #include <zstd.h>
 
-#include <memory>
 #include <string>
 #include <utility>
 
@@ -20,83 +19,14 @@
 #include "core/kv/user.hpp"
 #include "operations/backup/concat.hpp"
 #include "operations/backup/files/file_kind.hpp"
+#include "operations/backup/files/zstd_frame.hpp"
 
 namespace paxledger::backup {
 namespace {
 
-constexpr std::string_view kBackupMagic = "paxledger/backup/1\n";
+constexpr std::string_view kBackupMagic = "paxledger/backup/2\n";
+constexpr std::string_view kFirstBackupMagic = "paxledger/backup/1\n";
 constexpr std::size_t kBackupPageBytesMax = std::size_t{1} << 26;
-
-// Writes one zstd frame.
-class Compressor {
- public:
-  explicit Compressor(terminal::Output& output) : output_(output) {
-    ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_checksumFlag, 1);
-  }
-
-  Result<void> write(std::string_view bytes, bool last) {
-    ZSTD_inBuffer in{bytes.data(), bytes.size(), 0};
-    for (;;) {
-      ZSTD_outBuffer out{buffer_.data(), buffer_.size(), 0};
-      const std::size_t left =
-          ZSTD_compressStream2(context_.get(), &out, &in, last ? ZSTD_e_end : ZSTD_e_continue);
-      if (ZSTD_isError(left) != 0) return Error{ErrorCode::io, ZSTD_getErrorName(left)};
-      output_.stream() << std::string_view(buffer_.data(), out.pos);
-      RETURN_IF_ERROR(output_.check());
-      if (last ? left == 0 : in.pos == in.size) return {};
-    }
-  }
-
- private:
-  terminal::Output& output_;
-  std::string buffer_ = std::string(ZSTD_CStreamOutSize(), '\0');
-  std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context_{ZSTD_createCCtx(), ZSTD_freeCCtx};
-};
-
-// Reads a file that is one zstd frame.
-class Decompressor {
- public:
-  explicit Decompressor(os::InputFile& file) : file_(file) {}
-
-  Result<std::string> read(std::size_t size) {
-    auto bytes = read_at_most(size);
-    if (bytes && bytes->size() < size) return invalid_backup("pages are missing at its end");
-    return bytes;
-  }
-
-  // Checks that everything was read.
-  Result<void> finish() {
-    ASSIGN_OR_RETURN(more, read_at_most(1));
-    ASSIGN_OR_RETURN(rest, file_.peek(1));
-    if (more.empty() && in_.pos == in_.size && rest.empty()) return {};
-    return invalid_backup("bytes follow the last page");
-  }
-
- private:
-  Result<std::string> read_at_most(std::size_t size) {
-    std::string bytes(size, '\0');
-    ZSTD_outBuffer out{bytes.data(), size, 0};
-    while (out.pos < size && !ended_) {
-      if (in_.pos == in_.size) {
-        ASSIGN_OR_RETURN(count, file_.read(std::span(buffer_)));
-        // zstd keeps the last byte of a frame unread until it has given out all content.
-        if (count == 0) return invalid_backup("the file is truncated");
-        in_ = {buffer_.data(), count, 0};
-      }
-      const std::size_t left = ZSTD_decompressStream(context_.get(), &out, &in_);
-      if (ZSTD_isError(left) != 0) return invalid_backup(ZSTD_getErrorName(left));
-      ended_ = left == 0;
-    }
-    bytes.resize(out.pos);
-    return bytes;
-  }
-
-  os::InputFile& file_;
-  bool ended_ = false;
-  std::string buffer_ = std::string(ZSTD_DStreamInSize(), '\0');
-  ZSTD_inBuffer in_{};
-  std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context_{ZSTD_createDCtx(), ZSTD_freeDCtx};
-};
 
 Result<std::string> read_page(Decompressor& in) {
   ASSIGN_OR_RETURN(length, in.read(sizeof(std::uint32_t)));
@@ -120,35 +50,98 @@ Result<void> add_entries(const kv::Proof& page, BackupSummary& summary, const En
     }
     if (entry.key == kv::kOriginKey) summary.origin = kv::Origin::parse(entry.value);
     if (shows_secured_cluster(entry.key)) summary.is_secured = true;
+    if (describes_messages(entry.key)) summary.topics.put(entry);
     if (visit) RETURN_IF_ERROR(visit(entry));
   }
   return {};
 }
 
-// A stream cannot be read back, so with `checks` each page is checked before it is written.
-Result<BackupSummary> write_pages(const std::string& file, client::Spool& pages, bool checks,
-                                  const Observer& observer) {
+// A stream cannot be read back, so each part is checked before it is written.
+Result<BackupSummary> write_content(const std::string& file, client::Spool& pages,
+                                    const MessageSupplier& supply, const Observer& observer) {
   ASSIGN_OR_RETURN(output, terminal::Output::open(file));
   Compressor out(output);
+  RETURN_IF_ERROR(out.write(kBackupMagic, /*last=*/false));
+  const auto write_part = [&out](std::string_view part) {
+    std::string bytes;
+    append_sized(bytes, part);
+    return out.write(bytes, /*last=*/false);
+  };
   PageChecker checker(std::nullopt, {});
-  std::uint64_t keys = 0;
-  for (std::string bytes(kBackupMagic); !pages.empty(); bytes.clear()) {
+  while (!pages.empty()) {
     RETURN_IF_ERROR(observer.check_not_cancelled());
     ASSIGN_OR_RETURN(page, pages.pop());
-    keys += page.items.size();
-    observer.progress(concat("writing the backup: ", keys, " keys"));
-    if (checks) {
-      RETURN_IF_ERROR(checker.add(page.proof.view()));
-      if (checker.is_complete() != pages.empty()) return invalid_backup("it is not a whole state");
-    }
-    append_sized(bytes, page.proof.view());
-    RETURN_IF_ERROR(out.write(bytes, pages.empty()));
+    RETURN_IF_ERROR(checker.add(page.proof.view()));
+    if (checker.is_complete() != pages.empty()) return invalid_backup("it is not a whole state");
+    observer.progress(concat("writing the backup: ", checker.summary().keys, " keys"));
+    RETURN_IF_ERROR(write_part(page.proof.view()));
   }
+  BackupSummary summary = checker.summary();
+  MessageSearch search(summary.topics);
+  const auto write_messages = [&](std::string_view record) -> Result<void> {
+    ASSIGN_OR_RETURN(messages, SignedMessages::decode(record, summary.checkpoint.cluster));
+    RETURN_IF_ERROR(search.add(messages));
+    return write_part(record);
+  };
+  if (supply) RETURN_IF_ERROR(supply(summary.topics, write_messages));
+  summary.messages = search.finish();
+  RETURN_IF_ERROR(out.write({}, /*last=*/true));
   RETURN_IF_ERROR(output.finish());
-  if (checks) return checker.summary();
-  ASSIGN_OR_RETURN(written, os::InputFile::open(file));
-  return read_backup(written, std::nullopt, observer);
+  return summary;
 }
+
+// Reads the two parts of a file, one after the other.
+class BackupReader {
+ public:
+  BackupReader(os::InputFile& file, const std::optional<ledger::ClusterKeys>& keys,
+               const Observer& observer, bool shows_progress)
+      : file_(file), in_(file), keys_(keys), observer_(observer), shows_progress_(shows_progress) {}
+
+  Result<BackupSummary> read_pages(const EntryVisitor& visit, const PageVisitor& visit_page) {
+    ASSIGN_OR_RETURN(magic, in_.read(kBackupMagic.size()));
+    RETURN_IF_ERROR(check_version(magic, kBackupMagic));
+    may_have_messages_ = magic == kBackupMagic;
+    if (!may_have_messages_ && magic != kFirstBackupMagic)
+      return invalid_backup("unknown format or version");
+    PageChecker checker(keys_, visit);
+    do {
+      ASSIGN_OR_RETURN(bytes, read_part());
+      RETURN_IF_ERROR(checker.add(bytes));
+      if (visit_page) RETURN_IF_ERROR(visit_page(bytes));
+    } while (!checker.is_complete());
+    return checker.summary();
+  }
+
+  Result<MessageCensus> read_messages(const BackupSummary& state, const RecordSink& visit) {
+    MessageSearch search(state.topics);
+    while (may_have_messages_) {
+      ASSIGN_OR_RETURN(has_ended, in_.has_ended());
+      if (has_ended) break;
+      ASSIGN_OR_RETURN(bytes, read_part());
+      ASSIGN_OR_RETURN(messages, SignedMessages::decode(bytes, state.checkpoint.cluster));
+      if (keys_ && 2 * ledger::signers_of(messages.note, *keys_).size() <= keys_->keys.size())
+        continue;
+      RETURN_IF_ERROR(search.add(messages));
+      if (visit) RETURN_IF_ERROR(visit(bytes));
+    }
+    RETURN_IF_ERROR(in_.finish());
+    return search.finish();
+  }
+
+ private:
+  Result<std::string> read_part() {
+    if (shows_progress_) observer_.progress("checking the backup: " + terminal::amount_read(file_));
+    RETURN_IF_ERROR(observer_.check_not_cancelled());
+    return read_page(in_);
+  }
+
+  os::InputFile& file_;
+  Decompressor in_;
+  std::optional<ledger::ClusterKeys> keys_;
+  const Observer& observer_;
+  bool shows_progress_;
+  bool may_have_messages_ = false;
+};
 
 }  // namespace
 
@@ -193,13 +186,16 @@ Result<void> replace_backup(const std::filesystem::path& file,
 }
 
 Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Spool& pages,
-                                   const Observer& observer, Revision replaced) {
-  if (terminal::is_stream(file)) return write_pages(file, pages, /*checks=*/true, observer);
+                                   const Observer& observer, Revision replaced,
+                                   const MessageSupplier& supply) {
+  if (terminal::is_stream(file)) return write_content(file, pages, supply, observer);
   BackupSummary summary;
   const auto write = [&](const std::string& partial) -> Result<void> {
-    ASSIGN_OR_RETURN(written, write_pages(partial, pages, /*checks=*/false, observer));
+    RETURN_IF_ERROR(write_content(partial, pages, supply, observer));
     invariant(pages.empty(), "a file is replaced only by one that has all pages");
-    summary = std::move(written);
+    ASSIGN_OR_RETURN(written, os::InputFile::open(partial));
+    ASSIGN_OR_RETURN(read_back, read_backup(written, std::nullopt, observer));
+    summary = std::move(read_back);
     // A cluster that began again without data has the old name, but a lower revision.
     if (summary.revision >= replaced) return {};
     return os::not_replaced(
@@ -217,21 +213,17 @@ bool is_backup(std::string_view start) {
 Result<BackupSummary> read_backup(os::InputFile& file,
                                   const std::optional<ledger::ClusterKeys>& keys,
                                   const Observer& observer, const EntryVisitor& visit,
-                                  const PageVisitor& visit_page) {
-  Decompressor in(file);
-  ASSIGN_OR_RETURN(magic, in.read(kBackupMagic.size()));
-  RETURN_IF_ERROR(check_version(magic, kBackupMagic));
-  if (magic != kBackupMagic) return invalid_backup("unknown format or version");
-  PageChecker checker(keys, visit);
-  do {
-    if (!visit) observer.progress("checking the backup: " + terminal::amount_read(file));
-    RETURN_IF_ERROR(observer.check_not_cancelled());
-    ASSIGN_OR_RETURN(bytes, read_page(in));
-    RETURN_IF_ERROR(checker.add(bytes));
-    if (visit_page) RETURN_IF_ERROR(visit_page(bytes));
-  } while (!checker.is_complete());
-  RETURN_IF_ERROR(in.finish());
-  return checker.summary();
+                                  const PageVisitor& visit_page, const RecordSink& visit_messages) {
+  BackupReader reader(file, keys, observer, /*shows_progress=*/!visit && !visit_messages);
+  ASSIGN_OR_RETURN(summary, reader.read_pages(visit, visit_page));
+  ASSIGN_OR_RETURN(census, reader.read_messages(summary, visit_messages));
+  summary.messages = std::move(census);
+  return summary;
+}
+
+Result<BackupSummary> read_backup_pages(os::InputFile& file, const Observer& observer,
+                                        const EntryVisitor& visit) {
+  return BackupReader(file, std::nullopt, observer, /*shows_progress=*/false).read_pages(visit, {});
 }
 
 }  // namespace paxledger::backup

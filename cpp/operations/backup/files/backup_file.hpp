@@ -1,6 +1,8 @@
-// A backup: the proofs of the whole state at one checkpoint (docs/spec/proof-format.md).
+// A backup: the proofs of the whole state at one checkpoint, and the bytes of its unfinished
+// messages (docs/spec/proof-format.md, signed_messages.hpp).
 //
-//   file := zstd("paxledger/backup/1\n" { length:u32 proof:bytes[length] }+)
+//   file := zstd("paxledger/backup/1\n" { proof:str }+)
+//         | zstd("paxledger/backup/2\n" { proof:str }+ { messages:str }*)
 #pragma once
 
 #include <cstdint>
@@ -18,6 +20,7 @@
 #include "core/kv/leases/leases.hpp"
 #include "core/kv/tree/tree.hpp"
 #include "core/ledger/signed_note.hpp"
+#include "operations/backup/files/message_search.hpp"
 #include "operations/backup/observer.hpp"
 
 namespace paxledger::backup {
@@ -31,6 +34,9 @@ struct BackupSummary {
   std::map<LeaseId, kv::Lease> leases;
   ClusterTime time;
   bool is_secured = false;  // See shows_secured_cluster().
+
+  kv::Tree topics;  // the entries that describes_messages() selects
+  MessageCensus messages;
 };
 
 // Tells whether only a secured cluster makes this key: a user, present or removed, or the list of
@@ -39,6 +45,10 @@ struct BackupSummary {
 
 using EntryVisitor = std::function<Result<void>(const kv::Entry&)>;
 using PageVisitor = std::function<Result<void>(std::string_view proof)>;
+// Takes the bytes of one SignedMessages.
+using RecordSink = std::function<Result<void>(std::string_view record)>;
+// Passes the messages of a state to the sink. It gets BackupSummary::topics.
+using MessageSupplier = std::function<Result<void>(const kv::Tree& topics, const RecordSink&)>;
 
 [[nodiscard]] Error invalid_backup(const std::string& problem);
 // Reads a cluster.pub. Returns nothing if `keys_file` is empty.
@@ -72,20 +82,28 @@ class PageChecker {
 
 // Replaces a file once the new one was read back, or writes to a stream. Errors: io, unverified
 // (the proofs of `pages` are not those of a whole state), configuration (the state is older than
-// `replaced`, the revision of the backup that `file` has now).
+// `replaced`, the revision of the backup that `file` has now); those of `supply`. Without `supply`,
+// the file has no messages.
 [[nodiscard]] Result<BackupSummary> write_backup(const std::filesystem::path& file,
                                                  client::Spool& pages, const Observer& observer,
-                                                 Revision replaced = {});
+                                                 Revision replaced = {},
+                                                 const MessageSupplier& supply = {});
 
 // Tells whether a file with these first bytes is a backup.
 [[nodiscard]] bool is_backup(std::string_view start);
 
 // Verifies a backup; its signatures only if `keys` are given. Calls `visit` for each entry of a
-// verified page. Errors: io, unverified, those of `visit`.
+// verified page. Messages that no majority of the keys has signed count as absent. The caller must
+// look at BackupSummary::messages: missing ones are no error. Errors: io, unverified, those of the
+// visitors.
 [[nodiscard]] Result<BackupSummary> read_backup(os::InputFile& file,
                                                 const std::optional<ledger::ClusterKeys>& keys,
                                                 const Observer& observer,
                                                 const EntryVisitor& visit = {},
-                                                const PageVisitor& visit_page = {});
+                                                const PageVisitor& visit_page = {},
+                                                const RecordSink& visit_messages = {});
+// Reads only the pages, and checks no signature. Errors: the same.
+[[nodiscard]] Result<BackupSummary> read_backup_pages(os::InputFile& file, const Observer& observer,
+                                                      const EntryVisitor& visit);
 
 }  // namespace paxledger::backup

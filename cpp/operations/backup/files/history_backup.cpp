@@ -26,6 +26,7 @@ constexpr char kPageRecord = 1;
 constexpr char kBlocksRecord = 2;
 constexpr char kSealRecord = 3;
 constexpr char kRangeRecord = 4;
+constexpr char kMessagesRecord = 5;
 constexpr std::size_t kRecordHeaderBytes = 5;
 constexpr std::size_t kBlocksRecordBytes = std::size_t{4} << 20;
 constexpr std::size_t kRecordBytesMax = std::size_t{1} << 29;  // more than the largest block
@@ -70,6 +71,7 @@ class HistoryReader {
       return Error{ErrorCode::unverified, backup_.damage->message + "; no moment in it is intact"};
     }
     RETURN_IF_ERROR(read_rest());
+    if (messages_) backup_.messages = messages_->finish();
     return std::move(backup_);
   }
 
@@ -104,7 +106,7 @@ class HistoryReader {
         continue;
       }
       const Error damage = invalid_backup(concat("a record is damaged, at byte ", record_at));
-      if (kind != kRangeRecord || !takes_ranges_) return damage;
+      if ((kind != kRangeRecord && kind != kMessagesRecord) || !takes_ranges_) return damage;
       note_damage(damage);
     }
     if (kind != kSealRecord) return invalid_backup("it does not end with a checkpoint");
@@ -143,6 +145,10 @@ class HistoryReader {
       if (!pages_.is_complete()) return invalid_backup("pages are missing");
       chain_.emplace(backup_.start->height, start_head_);
       backup_.start_revision = pages_.summary().revision;
+      messages_.emplace(pages_.summary().topics);
+    }
+    if (kind == kMessagesRecord && backup_.version >= 3 && backup_.start && takes_ranges_) {
+      return take_messages(content.view());
     }
     if (kind == kRangeRecord && backup_.version >= 2 && backup_.start && takes_ranges_) {
       return take_range(content);
@@ -171,6 +177,15 @@ class HistoryReader {
       if (has_visitor_failed_) return visited.error();
     }
     return {};
+  }
+
+  Result<void> take_messages(std::string_view content) {
+    ASSIGN_OR_RETURN(messages, SignedMessages::decode(content, backup_.start->cluster));
+    if (keys_ && !has_majority(messages.note)) return {};
+    RETURN_IF_ERROR(messages_->add(messages));
+    auto visited = visit_.messages ? visit_.messages(messages) : Result<void>();
+    has_visitor_failed_ = !visited;
+    return visited;
   }
 
   Result<void> take_range(const SharedBytes& content) {
@@ -229,7 +244,8 @@ class HistoryReader {
   bool has_begun_ = false;             // All pages were read.
   Digest start_head_;
   std::map<NodeId, std::string> first_signers_;  // the keys in the first state
-  bool takes_ranges_ = true;
+  std::optional<MessageSearch> messages_;        // of the first state
+  bool takes_ranges_ = true;                     // and messages
   Revision ranges_end_;
   std::optional<ledger::Chain> chain_;
 };
@@ -334,6 +350,10 @@ Result<void> HistoryBackupWriter::write_record(char kind, std::string_view conte
 
 Result<void> HistoryBackupWriter::add_page(std::string_view proof) {
   return write_record(kPageRecord, proof);
+}
+
+Result<void> HistoryBackupWriter::add_messages(std::string_view record) {
+  return write_record(kMessagesRecord, record);
 }
 
 Result<void> HistoryBackupWriter::add_range(const HistoryRange& range) {

@@ -2,10 +2,13 @@
 //
 //   file   := "paxledger/history/1\n" length:u64 crc:u32 page* { blocks* seal }+
 //           | "paxledger/history/2\n" length:u64 crc:u32 [ page+ range* ] { blocks* seal }+
+//           | "paxledger/history/3\n" length:u64 crc:u32 [ page+ messages* range* ] { blocks* seal
+//           }+
 //   page   := record of kind 1        a proof, as in a backup: the state before the first block
 //   blocks := record of kind 2        { length:u32 block }+
 //   seal   := record of kind 3        a proof of the head of the chain, at a signed checkpoint
 //   range := record of kind 4       changes before the first state (range.hpp)
+//   messages := record of kind 5    kept messages of the first state (signed_messages.hpp)
 //   record := kind:u8 length:u32 zstd(content)
 //
 // Only the first `length` bytes count. So a continuation is atomic, and a cut file is found.
@@ -55,6 +58,7 @@ struct HistoryBackup {
   // The backup has the changes after the first revision of each pair, up to the second. The pairs
   // rise, and there is a gap between each two.
   std::vector<std::pair<Revision, Revision>> kept;
+  MessageCensus messages;  // of the first state
   // The first problem of a damaged file. The other members then describe its intact part.
   std::optional<Error> damage;
 
@@ -79,18 +83,19 @@ struct HistoryVisitor {
   EntryVisitor entry;  // of the state before the first block
   std::function<Result<void>(const ledger::Block&)> block;
   std::function<void(const HistoryRange&)> range;
+  std::function<Result<void>(const SignedMessages&)> messages;
 };
 
 // Verifies the whole file. With `keys`, it also checks the signatures of the last seal, and leaves
-// out the ranges that no majority has signed. Errors: io, unverified, configuration (a newer
-// format), those of `visit`.
+// out the ranges and messages that no majority has signed. Errors: io, unverified, configuration (a
+// newer format), those of `visit`.
 [[nodiscard]] Result<HistoryBackup> read_history_backup(
     os::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const Observer& observer,
     const HistoryVisitor& visit = {});
 
 // Does the same, but accepts a damaged file if a seal precedes the damage. It then ends at the last
-// such seal, and sets `damage`. A range with a wrong checksum is left out, and the reading
-// continues, since nothing else depends on it.
+// such seal, and sets `damage`. A record of a range or of messages with a wrong checksum is left
+// out, and the reading continues, since no other record depends on it.
 [[nodiscard]] Result<HistoryBackup> read_intact_part(os::InputFile& file,
                                                      const std::optional<ledger::ClusterKeys>& keys,
                                                      const Observer& observer,
@@ -105,6 +110,7 @@ class HistoryBackupWriter {
   explicit HistoryBackupWriter(storage::File& file, const HistoryBackup& backup = {});
 
   Result<void> add_page(std::string_view proof);
+  Result<void> add_messages(std::string_view record);
   Result<void> add_range(const HistoryRange& range);
   Result<void> add_block(const ledger::Block& block);
   // Commits all that was added, durably.

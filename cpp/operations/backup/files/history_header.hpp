@@ -11,10 +11,10 @@
 
 namespace paxledger::backup {
 
-inline constexpr std::string_view kHistoryBackupMagic = "paxledger/history/2\n";  // the newest
+inline constexpr std::string_view kHistoryBackupMagic = "paxledger/history/3\n";  // the newest
 
 struct HistoryHeader {
-  static constexpr unsigned kVersionMax = 2;
+  static constexpr unsigned kVersionMax = 3;
   static constexpr std::size_t kBytes = kHistoryBackupMagic.size() + 12;
 
   unsigned version = 1;

@@ -20,6 +20,7 @@
 #include "operations/backup/files/cluster_versions.hpp"
 #include "operations/backup/files/file_kind.hpp"
 #include "operations/backup/replay/accounts_at.hpp"
+#include "operations/backup/replay/runs_within_block.hpp"
 
 namespace paxledger::backup {
 namespace {
@@ -214,6 +215,7 @@ class BackupReplay {
     state_->keep_recent_changes(0);
     if (is_for_restore_ && since.asked.revision) {
       accounts_.emplace(*since.asked.revision, state_->store().tree());
+      runs_.emplace(*since.asked.revision);
     }
     note_moments();
     return {};
@@ -235,6 +237,7 @@ class BackupReplay {
     const bool had_begun = since.revision.has_value();
     // A revision may lie within the block. The copy makes applying it slower.
     if (!had_begun) tree = since.asked.revision ? state_->store().tree() : kv::Tree();
+    if (!had_begun && runs_) runs_->prepare(state_->store(), block);
     auto applied = state_->apply_block(block);
     if (!applied) return invalid_backup(applied.error().message);
     RETURN_IF_ERROR(check_cluster_version(state_->store().version()));
@@ -246,6 +249,9 @@ class BackupReplay {
     if (!had_begun && since.revision == state_->store().revision()) {
       tree = state_->store().tree();
       return {};
+    }
+    if (!had_begun && runs_) {
+      RETURN_IF_ERROR(runs_->write_into(tree, block, applied->record.outcomes, since.cluster_time));
     }
     const Revision before = kv::revision_before(applied->record.outcomes);
     const Height height = block.header.height;
@@ -286,6 +292,7 @@ class BackupReplay {
   std::optional<engine::AppliedState> state_;
   bool is_for_restore_ = false;
   std::optional<AccountsAt> accounts_;
+  std::optional<RunsWithinBlock> runs_;
   std::optional<kv::Tree> until_tree_;  // Set once the replay has gone past `until`.
 };
 

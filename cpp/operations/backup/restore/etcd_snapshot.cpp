@@ -2,6 +2,8 @@
 
 #include "base/try.hpp"
 #include "client/keys/write_pipeline.hpp"
+#include "core/kv/runs/published.hpp"
+#include "core/kv/topics_as_keys/status.hpp"
 #include "etcd/store/snapshot.hpp"
 #include "network/config/memory.hpp"
 #include "operations/backup/concat.hpp"
@@ -131,17 +133,52 @@ Result<RestoredSnapshot> migrate_from_etcd(const config::Configuration& configur
                           .roles = head.settings.roles.size()};
 }
 
+// A snapshot has only keys. Those of an older release include the messages, and a key `published`
+// shows that the messages were elsewhere.
+Result<EarlierMessages> messages_in_snapshot(const etcd::SnapshotReader& snapshot,
+                                             bool accepts_loss) {
+  EarlierMessages messages;
+  const auto look = [&](const kv::Entry& entry) -> Result<void> {
+    const std::string_view name = kv::topic_of(entry.key);
+    if (name.empty()) return {};
+    messages.has_topics = true;
+    const kv::TopicKeys topic(name);
+    if (entry.key.starts_with(kv::as_keys::time_prefix(topic)) ||
+        entry.key.starts_with(topic.message_prefix())) {
+      if (!messages.keys_from) messages.keys_from = topic.prefix;
+      messages.keys_from = std::min(*messages.keys_from, topic.prefix);
+    }
+    if (entry.key.starts_with(topic.large_prefix()))
+      messages.census.absent_large.emplace(entry.key);
+    if (entry.key != kv::published_key_of(topic.prefix)) return {};
+    messages.census.absent_through[topic.prefix] = entry.revision;
+    if (accepts_loss) return {};
+    return Error{ErrorCode::configuration,
+                 concat("a snapshot has only keys, so it lacks the messages of the topic \"",
+                        printable(name),
+                        "\". Restore a file of `paxledger backup`, or add --accept-data-loss to "
+                        "continue without the messages of all topics")};
+  };
+  RETURN_IF_ERROR(snapshot.visit({}, look));
+  return messages;
+}
+
 // The cluster that wrote it kept running, so this is a restore like any other.
 Result<RestoredSnapshot> restore_front_snapshot(const config::Configuration& configuration,
                                                 const etcd::SnapshotReader& snapshot,
-                                                bool lower_revisions, const Observer& observer) {
+                                                const RestoreChoice& choice,
+                                                const Observer& observer) {
+  ASSIGN_OR_RETURN(messages, messages_in_snapshot(snapshot, choice.accepts_loss));
   const etcd::SnapshotHead& head = snapshot.head();
   std::uint64_t left_out = 0;
   const auto copy = [&](const EarlierData::Put& put) -> Result<void> {
     RETURN_IF_ERROR(put({kv::kFrontsPrefix, head.settings.encode()}, {}));
     return snapshot.visit({}, [&](const kv::Entry& entry) -> Result<void> {
-      const auto lease =
+      auto lease =
           entry.lease == kNoLease ? std::nullopt : std::optional(head.leases.at(entry.lease));
+      // The file does not say how much time was left, so a message gets its whole time again.
+      if (lease && kv::is_reserved_for_messages(entry.key))
+        lease->deadline = ClusterTime(1000 * lease->ttl_ms);
       if (is_left_out(entry, lease)) {
         ++left_out;
         return {};
@@ -152,7 +189,9 @@ Result<RestoredSnapshot> restore_front_snapshot(const config::Configuration& con
   const EarlierData data{.revision = head.revision,
                          .origin = *head.origin,
                          .keys = snapshot.key_count(),
-                         .lower_revisions = lower_revisions,
+                         .lower_revisions = choice.lower_revisions,
+                         .accepts_loss = choice.accepts_loss,
+                         .messages = std::move(messages),
                          .copy = copy};
   ASSIGN_OR_RETURN(name, create_cluster(configuration, data, observer));
   return RestoredSnapshot{.cluster = std::move(name),
@@ -195,7 +234,7 @@ Result<RestoredSnapshot> restore_etcd_snapshot(const config::Configuration& conf
           ErrorCode::configuration,
           "--keep-revision is only for a snapshot of etcd itself, and a front wrote this one"};
     }
-    return restore_front_snapshot(configuration, snapshot, choice.lower_revisions, observer);
+    return restore_front_snapshot(configuration, snapshot, choice, observer);
   }
   return migrate_from_etcd(configuration, snapshot, choice.keeps_revision, observer);
 }

@@ -15,6 +15,7 @@
 #include "etcd/store/settings.hpp"
 #include "operations/backup/concat.hpp"
 #include "operations/backup/restore/folder_change.hpp"
+#include "operations/backup/restore/topic_restore.hpp"
 #include "operations/local_cluster/local_cluster.hpp"
 
 namespace paxledger::backup {
@@ -115,6 +116,21 @@ Result<void> copy_key(client::WritePipeline& writes, const kv::Entry& entry,
   return writes.add(kv::Transaction{kv::TransactionWriter().then(put).encode()});
 }
 
+bool has_message_numbers(std::string_view key) {
+  const std::string_view rest = key.substr(std::min(key.find('#'), key.size()));
+  return !kv::topic_of(key).empty() || rest.starts_with("#subscriber/");
+}
+
+// New messages would get numbers below the old ones, and no reader would see them.
+Result<void> leave_out_topic(const kv::Entry& entry, const EarlierData& data) {
+  if (data.accepts_loss) return {};
+  return Error{
+      ErrorCode::configuration,
+      concat("the topic \"", printable(entry.key.substr(0, entry.key.find('#'))),
+             "\" cannot continue with lower revisions, since those number its messages. To "
+             "leave out all topics, add --accept-data-loss")};
+}
+
 Result<void> start_and_write(local_cluster::LocalCluster& cluster, const EarlierData& data,
                              const Observer& observer) {
   observer.progress("starting the new cluster");
@@ -185,6 +201,12 @@ Result<void> write_earlier_data(client::Client& client, const EarlierData& data,
   RETURN_IF_ERROR(writes.wait_until_left(0));
   const std::string total = data.keys > 0 ? concat(" of ", data.keys) : "";
   std::uint64_t keys = 0;
+  const auto write_key = [&](const kv::Entry& entry, const std::optional<kv::Lease>& lease) {
+    return copy_key(writes, entry, lease, data.time);
+  };
+  TopicRestore topics(client, data, observer, write_key,
+                      [&writes] { return writes.wait_until_left(0); });
+  const bool has_lower_revisions = revision < data.revision;
   const auto put = [&](const kv::Entry& entry,
                        const std::optional<kv::Lease>& lease) -> Result<void> {
     if (entry.key.starts_with(kv::kFrontsPrefix)) return copy_front_settings(writes, entry);
@@ -193,13 +215,15 @@ Result<void> write_earlier_data(client::Client& client, const EarlierData& data,
     }
     ++keys;
     if (keys % 100 == 1) observer.progress(concat("writing key ", keys, total));
-    return copy_key(writes, entry, lease, data.time);
+    if (has_lower_revisions && has_message_numbers(entry.key)) return leave_out_topic(entry, data);
+    return kv::topic_of(entry.key).empty() ? write_key(entry, lease) : topics.add(entry, lease);
   };
   RETURN_IF_ERROR(data.copy(put));
+  ASSIGN_OR_RETURN(newest, has_lower_revisions ? Result<Revision>(Revision(0)) : topics.finish());
   RETURN_IF_ERROR(writes.wait_until_left(0));
   // Clients of etcd must read everything again. Cluster version 1 has no such clients.
   // The mark also tells an undo where the copies end (client/history/undo_start.cpp).
-  const auto marked = client.execute(kv::Compact{writes.newest()}).get();
+  const auto marked = client.execute(kv::Compact{std::max(writes.newest(), newest)}).get();
   if (marked.ok() || marked.code == ErrorCode::bad_request) return {};
   return marked.error();
 }
@@ -241,6 +265,13 @@ Result<void> check_can_create(const config::Configuration& configuration, const 
                  configuration.file.string() + ": write the name on the line `cluster: NAME`"};
   }
   RETURN_IF_ERROR(first_revision(data));
+  if (configuration.cluster_version.value_or(kv::kRunsVersion) < kv::kRunsVersion &&
+      data.messages.has_topics) {
+    return Error{
+        ErrorCode::configuration,
+        concat("topics can be restored only into a cluster of version ", kv::kRunsVersion.value(),
+               " or higher; remove `cluster_version` from ", configuration.file.string())};
+  }
   const auto folder = old_data_folder(configuration);
   if (data.is_in_place && std::filesystem::exists(folder) && !std::filesystem::is_empty(folder)) {
     return Error{ErrorCode::configuration,

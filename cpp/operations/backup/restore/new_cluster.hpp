@@ -19,6 +19,7 @@
 #include "network/config/configuration.hpp"
 #include "network/config/restore_files.hpp"
 #include "operations/backup/observer.hpp"
+#include "operations/backup/restore/earlier_messages.hpp"
 
 namespace paxledger::backup {
 
@@ -33,6 +34,9 @@ struct EarlierData {
   std::uint64_t keys = 0;        // The progress shows this total, unless it is 0.
   bool lower_revisions = false;  // New revisions may be lower, if they cannot be higher.
   bool is_in_place = false;      // The nodes' folders have it, and move to old_data_folder().
+  bool accepts_loss =
+      false;  // Topics may be left out, if the new revisions are below their numbers.
+  EarlierMessages messages;
   // One of these is set. `copy` calls its argument for each key; `adopt` writes all data itself.
   std::function<Result<void>(const Put&)> copy;
   std::function<Result<void>(client::Client&)> adopt;

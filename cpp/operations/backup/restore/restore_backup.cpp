@@ -22,6 +22,10 @@ bool is_restored(const kv::Entry& entry) {
   return !entry.key.starts_with(kv::kStatePrefix) && entry.key != kv::kNodesKey;
 }
 
+Error replaced_meanwhile(const os::InputFile& file) {
+  return {ErrorCode::unverified, file.name() + " was replaced during the restore"};
+}
+
 }  // namespace
 
 Result<void> check_unused(const local_cluster::LocalCluster& cluster) {
@@ -56,11 +60,22 @@ Result<RestoreSource> open_plain_backup(os::InputFile& file,
   // The file is read again, so that its data need not fit into memory.
   const auto visit = [&file, checkpoint, observer](const EntryVisitor& each) -> Result<void> {
     RETURN_IF_ERROR(file.rewind());
-    ASSIGN_OR_RETURN(again, read_backup(file, std::nullopt, observer, each));
+    ASSIGN_OR_RETURN(again, read_backup_pages(file, observer, each));
     if (again.checkpoint == checkpoint) return {};
-    return Error{ErrorCode::unverified, file.name() + " was replaced during the restore"};
+    return replaced_meanwhile(file);
   };
-  return RestoreSource{std::move(summary), visit};
+  const auto source = [&file, keys, checkpoint, observer](MessageSearch& search) -> Result<void> {
+    const auto add = [&](std::string_view record) -> Result<void> {
+      ASSIGN_OR_RETURN(messages, SignedMessages::decode(record, checkpoint.cluster));
+      return search.add(messages);
+    };
+    RETURN_IF_ERROR(file.rewind());
+    ASSIGN_OR_RETURN(again, read_backup(file, keys, observer, {}, {}, add));
+    if (again.checkpoint == checkpoint) return {};
+    return replaced_meanwhile(file);
+  };
+  EarlierMessages messages = EarlierMessages::of(summary.topics, source, summary.messages);
+  return RestoreSource{std::move(summary), visit, std::move(messages)};
 }
 
 Result<RestoreSource> open_history_backup(os::InputFile& file,
@@ -82,7 +97,20 @@ Result<RestoreSource> open_history_backup(os::InputFile& file,
     }
     return {};
   };
-  return RestoreSource{std::move(summary), visit, state.revision};
+  const auto source = [&file, keys, end = summary.checkpoint,
+                       observer](MessageSearch& search) -> Result<void> {
+    const auto add = [&search](const auto& part) { return search.add(part); };
+    Observer quiet = observer;
+    quiet.progress = Observer().progress;
+    RETURN_IF_ERROR(file.rewind());
+    ASSIGN_OR_RETURN(again, read_intact_part(file, keys, quiet, {.block = add, .messages = add}));
+    if (again.end.checkpoint == end) return {};
+    return replaced_meanwhile(file);
+  };
+  observer.progress("looking for the messages");
+  ASSIGN_OR_RETURN(messages, EarlierMessages::search(state.tree, source));
+  summary.messages = messages.census;
+  return RestoreSource{std::move(summary), visit, std::move(messages), state.revision};
 }
 
 Result<std::uint64_t> copy_restored_entries(const RestoreSource& source,
@@ -109,6 +137,7 @@ Result<RestoredBackup> restore_backup(const config::Configuration& configuration
   if (source.summary.is_secured) {
     RETURN_IF_ERROR(check_stays_protected(configuration, choice, "is of a secured cluster"));
   }
+  if (!choice.accepts_loss) RETURN_IF_ERROR(source.messages.check_complete("the backup"));
   RestoredBackup restored;
   const auto copy = [&](const EarlierData::Put& put) -> Result<void> {
     ASSIGN_OR_RETURN(left_out, copy_restored_entries(source, put));
@@ -120,6 +149,8 @@ Result<RestoredBackup> restore_backup(const config::Configuration& configuration
                          .time = source.summary.time,
                          .keys = source.summary.keys,
                          .lower_revisions = choice.lower_revisions,
+                         .accepts_loss = choice.accepts_loss,
+                         .messages = source.messages,
                          .copy = copy};
   ASSIGN_OR_RETURN(name, create_cluster(configuration, data, observer));
   restored.cluster = std::move(name);

@@ -26,6 +26,7 @@ namespace paxledger::backup {
 struct RestoreSource {
   BackupSummary summary;
   std::function<Result<void>(const EntryVisitor&)> visit;
+  EarlierMessages messages;
   std::optional<Revision> at;  // With a history, the data is that of this revision.
 };
 
@@ -47,8 +48,8 @@ struct RestoredBackup {
   std::uint64_t leased_keys_left_out = 0;
 };
 
-// Precondition: check_unused() has passed. Errors: those of check_stays_protected() and of
-// create_cluster().
+// Precondition: check_unused() has passed. Errors: those of check_stays_protected(), of
+// EarlierMessages::check_complete() and of create_cluster().
 [[nodiscard]] Result<RestoredBackup> restore_backup(const config::Configuration& configuration,
                                                     const RestoreSource& source,
                                                     const RestoreChoice& choice,

@@ -11,6 +11,7 @@ namespace paxledger::backup {
 struct RestoreChoice {
   bool lower_revisions = false;  // See EarlierData::lower_revisions.
   bool keeps_revision = false;   // The revision of etcd's snapshot continues, without a jump.
+  bool accepts_loss = false;     // See EarlierData::accepts_loss.
   bool is_insecure = false;      // Protected data may go into an unsecured cluster.
 };
 

@@ -97,4 +97,27 @@ Result<StoredState> read_newest_state(const config::Configuration& configuration
   return StoredState{std::move(state), salvage.known_through(), std::move(warnings)};
 }
 
+Result<void> search_stored_blocks(const std::vector<std::string>& directories, ClusterId cluster,
+                                  MessageSearch& search) {
+  storage::PosixDisk disk;
+  ASSIGN_OR_RETURN(salvage, storage::Salvage::open(disk, directories, cluster));
+  Result<void> searched;
+  while (const auto first = search.next_block()) {
+    // Of the copies of a block, this takes the one that continues the block before.
+    std::optional<Digest> previous;
+    const auto take = [&](const ledger::Block& block) -> Result<void> {
+      if (!searched || !search.next_block()) return Error{ErrorCode::not_found, "not needed"};
+      if (previous && block.header.previous != previous)
+        return Error{ErrorCode::damaged, "of another chain"};
+      previous = block.hash;
+      searched = search.add(block);
+      return {};
+    };
+    salvage.follow(Height(first->value() - 1), take);
+    RETURN_IF_ERROR(searched);
+    if (search.next_block() == first) search.skip_block();
+  }
+  return {};
+}
+
 }  // namespace paxledger::backup

@@ -8,6 +8,7 @@
 #include "base/result.hpp"
 #include "core/engine/state/applied_state.hpp"
 #include "network/config/configuration.hpp"
+#include "operations/backup/files/message_search.hpp"
 
 namespace paxledger::backup {
 
@@ -27,5 +28,10 @@ struct StoredState {
 // contradict it, and must confirm a snapshot from a quarantine. Errors: io; damaged.
 [[nodiscard]] Result<StoredState> read_newest_state(const config::Configuration& configuration,
                                                     const std::vector<NodeId>& nodes);
+
+// Passes the blocks that the search needs to it, from any file in these data directories that has
+// an intact copy. Errors: io, those of the search.
+[[nodiscard]] Result<void> search_stored_blocks(const std::vector<std::string>& directories,
+                                                ClusterId cluster, MessageSearch& search);
 
 }  // namespace paxledger::backup

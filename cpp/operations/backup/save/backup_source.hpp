@@ -29,6 +29,9 @@ class BackupSource {
 
   [[nodiscard]] client::Client& client() const { return nodes_->client; }
   [[nodiscard]] const Observer& observer() const { return *observer_; }
+  [[nodiscard]] const std::string& name_of(std::size_t endpoint) const {
+    return nodes_->names[endpoint];
+  }
   // Lists the nodes that answered at the start, the ready ones first.
   [[nodiscard]] const std::vector<std::size_t>& endpoints() const { return endpoints_; }
   [[nodiscard]] const ledger::ClusterKeys& keys() const { return *trust_.keys; }

@@ -14,7 +14,9 @@
 #include "core/ledger/chain.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 #include "operations/backup/concat.hpp"
+#include "operations/backup/save/fetch_messages.hpp"
 #include "operations/backup/save/kept_history.hpp"
+#include "operations/backup/save/pin_hold.hpp"
 
 namespace paxledger::backup {
 namespace {
@@ -108,13 +110,17 @@ class Continuation {
     Digest head;
     ASSIGN_OR_RETURN(file, os::InputFile::open(earlier));
     const auto add_page = std::bind_front(&HistoryBackupWriter::add_page, &writer);
-    ASSIGN_OR_RETURN(
-        summary, read_backup(file, std::nullopt, source_.observer(), note_head(head), add_page));
+    const auto add_messages = std::bind_front(&HistoryBackupWriter::add_messages, &writer);
+    ASSIGN_OR_RETURN(summary, read_backup(file, std::nullopt, source_.observer(), note_head(head),
+                                          add_page, add_messages));
+    if (!summary.messages.is_complete())
+      lacks_.push_back("its first state lacks " + summary.messages.missing_text());
     unlogged_start_ = summary.checkpoint;
     return begin_at(summary.checkpoint, head);
   }
 
   Result<void> fetch_first_state(HistoryBackupWriter& writer) {
+    std::optional<PinHold> hold(source_);
     ASSIGN_OR_RETURN(pages, source_.fetch_state());
     Digest head;
     PageChecker checker(std::nullopt, note_head(head));
@@ -124,8 +130,14 @@ class Continuation {
       RETURN_IF_ERROR(checker.add(page.proof.view()));
       RETURN_IF_ERROR(writer.add_page(page.proof.view()));
     }
-    ASSIGN_OR_RETURN(lacks, save_kept_history(source_, checker.summary().revision, writer));
-    lacks_ = std::move(lacks);
+    // A later block may rewind a group, which then needs finished messages again.
+    const auto add_messages = std::bind_front(&HistoryBackupWriter::add_messages, &writer);
+    ASSIGN_OR_RETURN(of_messages, fetch_messages(source_, checker.summary().topics,
+                                                 Finished::include, add_messages));
+    lacks_ = std::move(of_messages);
+    hold.reset();
+    ASSIGN_OR_RETURN(of_history, save_kept_history(source_, checker.summary().revision, writer));
+    lacks_.insert(lacks_.end(), of_history.begin(), of_history.end());
     unlogged_start_ = checker.summary().checkpoint;
     return begin_at(checker.summary().checkpoint, head);
   }

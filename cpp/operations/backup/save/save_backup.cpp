@@ -11,6 +11,8 @@
 #include "core/kv/state_keys.hpp"
 #include "core/kv/tree/proof.hpp"
 #include "operations/backup/concat.hpp"
+#include "operations/backup/save/fetch_messages.hpp"
+#include "operations/backup/save/pin_hold.hpp"
 #include "operations/backup/save/same_ledger.hpp"
 
 namespace paxledger::backup {
@@ -82,9 +84,22 @@ Result<Revision> revision_to_replace(const BackupSource& source, const Destinati
 Result<SavedBackup> save_state(BackupSource& source, const Destination& destination) {
   const std::string& path = destination.request.path;
   ASSIGN_OR_RETURN(replaced, revision_to_replace(source, destination));
+  const PinHold hold(source);
   ASSIGN_OR_RETURN(pages, source.fetch_state());
-  ASSIGN_OR_RETURN(summary, write_backup(path, *pages, source.observer(), replaced));
-  return SavedBackup{.file = path, .state = std::move(summary)};
+  SavedBackup saved{.file = path};
+  const auto supply = [&](const kv::Tree& topics, const RecordSink& sink) -> Result<void> {
+    ASSIGN_OR_RETURN(lacks, fetch_messages(source, topics, Finished::leave_out, sink));
+    saved.lacks = std::move(lacks);
+    if (saved.is_complete() || destination.earlier != FileKind::backup) return {};
+    return Error{ErrorCode::io,
+                 concat(path,
+                        " was not replaced, since it may have the last copy of messages. Name "
+                        "a new file to save the rest. The new backup is incomplete: ",
+                        saved.lacks.front())};
+  };
+  ASSIGN_OR_RETURN(summary, write_backup(path, *pages, source.observer(), replaced, supply));
+  saved.state = std::move(summary);
+  return saved;
 }
 
 Result<SavedBackup> save_history(BackupSource& source, const Destination& destination) {

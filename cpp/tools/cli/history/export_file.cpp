@@ -19,7 +19,7 @@
 namespace paxledger::cli {
 namespace {
 
-constexpr unsigned kFormatVersion = 3;
+constexpr unsigned kFormatVersion = 4;
 
 // Reads the next line that is not blank. `number` counts the blank ones too.
 bool next_line(std::istream& in, std::string& line, std::uint64_t& number) {

@@ -1,7 +1,7 @@
 // The file that `paxledger export` writes (docs/spec/export-format.md):
 //
 //   file   := header LF { block LF }*
-//   header := {"paxledger_chain": 3, "cluster": name, "last_block": n [, "first_block": n]}
+//   header := {"paxledger_chain": 4, "cluster": name, "last_block": n [, "first_block": n]}
 //   block  := {as `paxledger log -o json`, "bytes": hex}
 //
 // Only `bytes` (core/ledger/block.hpp) is hashed. All other fields must follow from it, and the

@@ -60,6 +60,7 @@ std::string history_backup_text(const backup::HistoryBackup& history, bool signa
 Json backup_json(const backup::BackupSummary& summary, bool signatures_checked) {
   return {{"ok", true},
           {"keys", summary.keys},
+          {"messages", summary.messages.found},
           {"revision", summary.revision.value()},
           {"height", summary.checkpoint.height.value()},
           {"state", summary.checkpoint.state.hex()},
@@ -67,7 +68,7 @@ Json backup_json(const backup::BackupSummary& summary, bool signatures_checked) 
 }
 
 std::string backup_text(const backup::BackupSummary& summary, bool signatures_checked) {
-  return fmt::format("{} keys at checkpoint {}, {}", summary.keys,
+  return fmt::format("{} at checkpoint {}, {}", amount_text(summary.keys, summary.messages),
                      summary.checkpoint.height.value(), signatures_text(signatures_checked));
 }
 
@@ -104,6 +105,13 @@ ExitCode report_damage(CommonOptions options, const backup::HistoryBackup& histo
     json["last_good_time"] = format_time(history.end_time.microseconds());
   };
   return report(options, history.check_intact().error());
+}
+
+Result<void> check_has_messages(const backup::MessageCensus& messages, bool signatures_checked) {
+  if (messages.is_complete()) return {};
+  return backup::invalid_backup(fmt::format(
+      "it lacks {}{}. `restore --accept-data-loss` restores the rest", messages.missing_text(),
+      signatures_checked ? ", or no majority has signed them" : ""));
 }
 
 Result<ExitCode> run_backup(const CommonOptions& options, const BackupArguments& arguments) {
@@ -204,11 +212,13 @@ Result<ExitCode> run_restore(const CommonOptions& options, const BackupArguments
   std::string what = backup_text(source.summary, is_checked);
   if (source.at) {
     json["at"] = source.at->value();
-    what = fmt::format("{} keys as they were at revision {}, from a history {}",
-                       source.summary.keys, source.at->value(), signatures_text(is_checked));
+    what = fmt::format("{} as they were at revision {}, from a history {}",
+                       amount_text(source.summary.keys, source.summary.messages),
+                       source.at->value(), signatures_text(is_checked));
   }
   std::string text =
       fmt::format("restored {}. The new cluster {} is running", what, restored.cluster);
+  mention_missing_messages(source.summary.messages, json, text);
   mention_leased_keys(restored.leased_keys_left_out, json, text);
   mention_accounts(configuration, json, text);
   return print(options, json, text);
@@ -218,6 +228,19 @@ Result<ExitCode> run_restore(const CommonOptions& options, const BackupArguments
 
 backup::Observer backup_observer() {
   return {.note = say, .progress = show_progress};
+}
+
+std::string amount_text(std::uint64_t keys, const backup::MessageCensus& messages) {
+  if (messages.found == 0) return fmt::format("{} keys", keys);
+  return fmt::format("{} keys and {} message{}", keys, messages.found,
+                     messages.found == 1 ? "" : "s");
+}
+
+void mention_missing_messages(const backup::MessageCensus& messages, Json& json,
+                              std::string& text) {
+  if (messages.is_complete()) return;
+  json["messages_lost"] = messages.missing_count();
+  text += ". LOST: " + messages.missing_text();
 }
 
 void mention_leased_keys(std::uint64_t count, Json& json, std::string& text) {
@@ -232,6 +255,7 @@ Result<ExitCode> verify_backup(const CommonOptions& options, os::InputFile& file
                                const std::string& keys_file) {
   ASSIGN_OR_RETURN(keys, backup::read_optional_keys(keys_file));
   ASSIGN_OR_RETURN(summary, backup::read_backup(file, keys, backup_observer()));
+  RETURN_IF_ERROR(check_has_messages(summary.messages, keys.has_value()));
   return print(options, backup_json(summary, keys.has_value()),
                "a complete backup of " + backup_text(summary, keys.has_value()));
 }
@@ -241,6 +265,7 @@ Result<ExitCode> verify_history_backup(const CommonOptions& options, os::InputFi
   ASSIGN_OR_RETURN(keys, backup::read_optional_keys(keys_file));
   ASSIGN_OR_RETURN(history, backup::read_intact_part(file, keys, backup_observer()));
   if (history.damage) return report_damage(options, history);
+  RETURN_IF_ERROR(check_has_messages(history.messages, keys.has_value()));
   return print(options, history_backup_json(history, keys.has_value()),
                "a complete backup of " + history_backup_text(history, keys.has_value()));
 }
@@ -261,7 +286,7 @@ Result<backup::BackupAnswer> ask_backup(const CommonOptions& options, const std:
 void add_backup_commands(CommandLine& line) {
   constexpr const char* kSignersHelp = "cluster.pub: a majority must have signed the data";
   const auto arguments = std::make_shared<BackupArguments>();
-  Command& saving = line.add("backup", "Save all keys and users, with their proofs, to a file",
+  Command& saving = line.add("backup", "Save all keys, messages and users, with proofs, to a file",
                              run_backup, arguments);
   saving.option("backup", arguments->file, "The file; - is standard output").output().required();
   add_keys_option(saving, arguments->keys, kSignersHelp);
@@ -294,6 +319,7 @@ void add_backup_commands(CommandLine& line) {
       .option("--keep-revision", arguments->choice.keeps_revision,
               "etcd's writers were stopped before its snapshot: continue at that revision")
       .excludes({"--bump-revision"});
+  command.option("--accept-data-loss", arguments->choice.accepts_loss, kAcceptLossHelp);
   command.option("--insecure", arguments->choice.is_insecure,
                  "Restore a secured cluster's data, or etcd's passwords, into an unsecured one");
   command.example("Fill the nodes of cluster.yaml, which have no data yet",

@@ -13,9 +13,15 @@ namespace paxledger::cli {
 
 inline constexpr const char* kLowerRevisionsHelp =
     "If the old revisions are too high to be exceeded, begin below them";
+inline constexpr const char* kAcceptLossHelp = "Continue without the messages that cannot be read";
 
 // Returns an observer that prints to standard error.
 [[nodiscard]] backup::Observer backup_observer();
+
+// Returns a text such as "12 keys and 3 messages".
+[[nodiscard]] std::string amount_text(std::uint64_t keys, const backup::MessageCensus& messages);
+// Adds the messages that a restore has given up to its result, if there are any.
+void mention_missing_messages(const backup::MessageCensus& messages, Json& json, std::string& text);
 
 // Adds the number of keys whose leases have ended to the result of a restore, unless it is 0.
 void mention_leased_keys(std::uint64_t count, Json& json, std::string& text);

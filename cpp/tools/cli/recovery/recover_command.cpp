@@ -30,13 +30,15 @@ Result<ExitCode> recover(const CommonOptions& options, const admin::RecoveryChoi
   const std::string folder = old_data_folder(old).string();
   Json json{{"cluster", made.cluster},
             {"keys", made.keys},
+            {"messages", made.messages.found},
             {"old", folder},
             {"height", made.height.value()}};
   if (made.lost_through) json["lost_through"] = made.lost_through->value();
   std::string text = fmt::format(
-      "the new cluster {} has {} keys of {}. The old data is in {}. Add machines with `paxledger "
+      "the new cluster {} has {} of {}. The old data is in {}. Add machines with `paxledger "
       "member add`, and users with `paxledger user add`",
-      made.cluster, made.keys, made.source, folder);
+      made.cluster, amount_text(made.keys, made.messages), made.source, folder);
+  mention_missing_messages(made.messages, json, text);
   mention_leased_keys(made.leased_keys_left_out, json, text);
   mention_accounts(old, json, text);
   return print(options, json, text);
@@ -51,6 +53,7 @@ void add_recover_command(CommandLine& line) {
                recover, arguments);
   command.option("--yes", arguments->confirmed, "Give up the old cluster");
   command.option("--lower-revisions", arguments->lower_revisions, kLowerRevisionsHelp);
+  command.option("--accept-data-loss", arguments->accepts_loss, kAcceptLossHelp);
   command.example("Continue with the data of this machine", "paxledger recover --yes");
 }
 
