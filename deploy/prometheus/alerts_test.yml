@@ -350,16 +350,15 @@ tests:
       - {series: 'paxledger_group_messages{job="paxledger", topic="counted", group="fast", state="dead"}', values: 900x14}
       - {series: 'paxledger_topic_keep_messages{job="paxledger", topic="jobs"}', values: 0x14}
       - {series: 'paxledger_group_messages{job="paxledger", topic="jobs", group="idle", state="waiting"}', values: 9000x14}
-      - {series: 'paxledger_topic_messages{job="paxledger", topic="jobs", state="kept"}', values: 9000x14}
-      - {series: 'paxledger_topic_messages{job="paxledger", topic="counted", state="kept"}', values: 1000x14}
-      - {series: 'paxledger_keys{job="paxledger"}', values: 11000x14}
-      - {series: 'paxledger_data_bytes{job="paxledger"}', values: 90x14}
-      - {series: 'paxledger_queue_reserve_bytes{job="paxledger"}', values: 0x14}
-      - {series: 'paxledger_data_limit_bytes{job="paxledger"}', values: 100x14}
-      - {series: 'paxledger_topic_messages{job="roomy", topic="jobs", state="kept"}', values: 9000x14}
-      - {series: 'paxledger_keys{job="roomy"}', values: 9000x14}
-      - {series: 'paxledger_topic_unlimited{job="paxledger", topic="scans"}', values: 1x14}
-      - {series: 'paxledger_topic_unlimited{job="paxledger", topic="log"}', values: 1x14}
+      - {series: 'paxledger_message_limit_bytes{job="paxledger"}', values: 100x14}
+      - {series: 'paxledger_message_bytes{job="paxledger"}', values: 75x14}
+      - {series: 'paxledger_topic_bytes{job="paxledger", topic="jobs"}', values: 50x14}
+      - {series: 'paxledger_topic_bytes{job="paxledger", topic="scans"}', values: 20x14}
+      - {series: 'paxledger_topic_bytes{job="paxledger", topic="counted"}', values: 5x14}
+      - {series: 'paxledger_topic_overtaken_messages_total{job="paxledger", topic="counted"}', values: 0+1x14}
+      - {series: 'paxledger_topic_overtaken_messages_total{job="paxledger", topic="jobs"}', values: 7x14}
+      - {series: 'paxledger_group_blocked{job="paxledger", topic="jobs", group="idle"}', values: 1x14}
+      - {series: 'paxledger_group_blocked{job="paxledger", topic="counted", group="slow"}', values: 0x14}
       - {series: 'paxledger_zeromq_stored_messages_total{job="zeromq-paxledger", topic="scans"}', values: 5x14}
       - {series: 'paxledger_group_messages{job="paxledger", topic="scans", group="typo", state="waiting"}', values: 5x14}
       - {series: 'paxledger_group_messages{job="paxledger", topic="scans", group="busy", state="waiting"}', values: 5x14}
@@ -370,5 +369,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="PaxledgerBacklogAtRisk", topic="counted"}', value: 1}
           - {labels: '{alertname="PaxledgerGroupUnserved", topic="scans"}', value: 1}
-          - {labels: '{alertname="PaxledgerTopicFillsData", topic="jobs"}', value: 1}
-          - {labels: '{alertname="PaxledgerTopicUnlimited", topic="scans"}', value: 1}
+          - {labels: '{alertname="PaxledgerTopicAtBudget", topic="jobs"}', value: 1}
+          - {labels: '{alertname="PaxledgerGroupBlocked", topic="jobs"}', value: 1}
+          - {labels: '{alertname="PaxledgerGroupOvertaken", topic="counted"}', value: 1}
+          - {labels: '{alertname="PaxledgerTopicNearBudget", topic="scans"}', value: 1}

@@ -16,6 +16,7 @@ CHANGED = re.compile(
     r"Topic\.(work|serve)\((ack_within|keep_in_outage) defaults to "
     r"|\(guard defaults to None\)"
     r"|Futures::(put|remove|commit) returns"
+    r"|queue_reserve_bytes|paxledger_topic_unlimited|alert PaxledgerTopic(FillsData|Unlimited)"
     r"|Client::cache\(const CallOptions&"
 )
 

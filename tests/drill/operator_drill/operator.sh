@@ -443,24 +443,20 @@ put_ballast() {
   head -c 10000 /dev/zero | app put "full/ballast/$1" -
 }
 
-# run_full_job FAILING WRITING: the first jobs fail with a long error. The next ones acknowledge in a transaction with a result.
+# run_full_job FAILING: the first jobs fail with a long error.
 run_full_job() {
   local job
   read -r job
   job=$((10#$job))
   echo "$job" >>drained
-  ((job >= $1)) || fail "$(printf %0300d 0)" || return
-  ((job < $1 + $2)) || return 0
-  printf '{"then": [{"op": "delete", "key": "%s/%020d"}, {"op": "put", "key": "full/result/%d", "value": "%0900d"}]}' \
-    'full#topic/group/workers#open' "$PAXLEDGER_MESSAGE" "$job" 0 | app txn
+  ((job >= $1)) || fail "$(printf %0300d 0)"
 }
 
-# drain_full_queue FAILING WRITING OPTION…
+# drain_full_queue FAILING OPTION…
 drain_full_queue() (
-  export -f run_full_job app fail
-  export PATIENCE
-  paxledger work full --group workers --concurrency 4 --idle 3s "${@:3}" -f app.credentials --timeout "${PATIENCE}s" -- \
-    bash -c "run_full_job $1 $2"
+  export -f run_full_job fail
+  paxledger work full --group workers --concurrency 4 --idle 3s "${@:2}" -f app.credentials --timeout "${PATIENCE}s" -- \
+    bash -c "run_full_job $1"
 )
 
 cancel_first_delayed() {

@@ -390,11 +390,8 @@ def test_subscribers_and_replies_work_at_the_data_limit(make_cluster, start):
         assert subscriber(cluster, "r")["lag"] == 0
 
         command = ("bash", "-c", 'echo ran >> runs; size=$(cat); yes | head -c "$size"')
-        worker = start(cluster, "work", "r", "--group", "g", "--reply", "--", *command)
+        start(cluster, "work", "r", "--group", "g", "--reply", "--", *command)
         assert cluster.json("request", "r", "--reply-to", small)["value"] == "y"
-        while "a reply waits" not in (line := worker.stderr.readline()):
-            assert line
-        db.delete_prefix("fill/")
     answer = cluster.command("request", "r", "--reply-to", large, "-o", "json")
     assert len(json.loads(answer.stdout)["value"]) == 1_000_000
     assert (cluster.root / "runs").read_text() == "ran\n" * 2

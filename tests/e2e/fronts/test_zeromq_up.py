@@ -241,7 +241,7 @@ def test_a_mistake_in_the_file_leaves_the_running_cluster_in_reach(make_bus):
 
 @pytest.mark.long
 def test_restart_keeps_a_front_that_holds_messages_until_the_nodes_have_room(make_bus):
-    bus = make_bus({"topic": "jobs", "group": "idle"}, settings="limits: {data_bytes: 8MiB}\n")
+    bus = make_bus({"topic": "jobs", "group": "idle"}, settings="limits: {message_bytes: 16MiB}\n")
     bus.cluster.json("up")
     bus.push(110, 100_000)
     assert "leave it running" in bus.await_problem("zeromq_blocked")
@@ -250,7 +250,7 @@ def test_restart_keeps_a_front_that_holds_messages_until_the_nodes_have_room(mak
         refused = bus.cluster.command(*command)
         assert refused.returncode == OTHER and "--accept-data-loss" in refused.stderr
         assert bus.front()["pid"] == pid
-    bus.cluster.config.write_text(bus.cluster.config.read_text().replace("8MiB", "64MiB"))
+    bus.cluster.config.write_text(bus.cluster.config.read_text().replace("16MiB", "64MiB"))
     bus.cluster.json("restart")
     assert bus.front()["pid"] != pid and bus.status()["groups"][0]["waiting"] == 110
 
@@ -318,7 +318,7 @@ def test_python_stops_a_front_that_holds_messages_only_if_it_is_told_to():
 
 @pytest.mark.long
 def test_python_neither_replaces_nor_closes_a_front_that_holds_messages(make_bus):
-    bus = make_bus({"topic": "jobs", "group": "idle"}, settings="limits: {data_bytes: 8MiB}\n")
+    bus = make_bus({"topic": "jobs", "group": "idle"}, settings="limits: {message_bytes: 16MiB}\n")
     with paxledger.Cluster(bus.cluster.config) as cluster:
         bus.push(110, 100_000)
         bus.await_problem("zeromq_blocked")
@@ -416,8 +416,8 @@ def test_status_shows_the_front_while_the_cluster_has_no_majority(make_bus):
 
 
 @pytest.mark.long
-def test_status_names_the_topic_whose_group_fills_the_data(make_bus):
-    bus = make_bus({"topic": "jobs", "group": "idle"}, settings="limits: {data_bytes: 4MiB}\n")
+def test_status_names_the_topic_whose_group_fills_its_budget(make_bus):
+    bus = make_bus({"topic": "jobs", "group": "idle"}, settings="limits: {message_bytes: 8MiB}\n")
     bus.cluster.json("up")
     with zmq.Context() as context, context.socket(zmq.PUSH) as sender:
         sender.linger = 0
@@ -425,7 +425,7 @@ def test_status_names_the_topic_whose_group_fills_the_data(make_bus):
         for _ in range(600):
             sender.send(bytes(64 << 10))
         sender.send(b"last")
-        assert "group idle, on which nobody works" in bus.await_problem("topic_fills_data")
+        assert "group idle, on which nobody works" in bus.await_problem("topic_at_budget")
         wait_until("it stops reading", lambda: bus.front()["entries"][0]["paused"], 60)
         assert "NOT reading" in bus.cluster.command("status").stdout
     assert "the only copy" in bus.cluster.command("down").stderr

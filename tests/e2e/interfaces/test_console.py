@@ -179,9 +179,10 @@ def test_leases_locks_and_topics_are_listed(
         lock = {"name": "6c", "holder": "31", "token": first.token, "lease": first.lease}
         assert answer["locks"] == [{**lock, "waiting": 1, "waiters": ["32"]}]
         group = {"name": "67", "backlog": 1, "open": 0, "waiting": 1, "held": 0}
-        group |= {"delayed": 0, "dead": 0}
+        group |= {"delayed": 0, "dead": 0, "blocked": False}
         assert 0 <= answer["topics"][0]["groups"][0].pop("oldest_age_s") < 600
-        assert answer["topics"] == [{"name": "74", "messages": 1, "delayed": 0, "groups": [group]}]
+        topic = {"name": "74", "messages": 1, "delayed": 0, "bytes": 2, "lost": 0}
+        assert answer["topics"] == [{**topic, "groups": [group]}]
         lease = answer["leases"][0]
         assert 0 < lease.pop("left_ms") <= lease.pop("ttl_ms") == 600_000
         assert lease == {"lease": first.lease, "owner": "", "key_count": 1, "keys": [key]}

@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import json
 import threading
 
 import pytest
@@ -11,7 +12,7 @@ from paxledger import op
 from waiting import wait_until
 
 LIMIT = 1 << 20
-SETTINGS = "limits: {data_bytes: 1MiB, checkpoint_bytes: 256KiB}\n"
+SETTINGS = "limits: {data_bytes: 1MiB, message_bytes: 4MiB, checkpoint_bytes: 256KiB}\n"
 
 
 @pytest.fixture
@@ -45,10 +46,10 @@ def test_a_full_queue_can_be_emptied(db):
     with db.lock("cleaner"), jobs.subscribe(group="workers") as subscription:
         for _ in range(20):
             subscription.next(timeout=5).ack()
-        with pytest.raises(paxledger.TooLarge):
-            jobs.publish(bytes(1000))
         jobs.retain(count=1)
     jobs.publish(bytes(1000))
+    with pytest.raises(paxledger.DataLimit, match="the data has reached its limit"):
+        db.topic("new").publish(bytes(1000))
 
 
 def test_a_transaction_may_add_what_it_deletes(db):
@@ -107,26 +108,53 @@ def test_batches_retries_and_dead_messages_work_at_the_limit(db):
 
 def fill_queue(db, size):
     jobs = db.topic("jobs")
-    jobs.retain(until_acked=True)
-    with pytest.raises(paxledger.TooLarge, match="KiB free for the failures"):
+    with pytest.raises(paxledger.DataLimit, match='topic "jobs" has used up its share'):
         for _ in range(500):
             jobs.publish_many([bytes(size)] * 20)
     return jobs
 
 
-def test_status_names_the_reserve_and_a_purge_frees_it(db, small):
-    jobs = fill_queue(db, 100)
-    assert small.node(1).status()["queue_reserve_bytes"] > LIMIT / 2
-    assert "with the reserve of its topics" in small.command("status").stdout
+def problems(cluster):
+    status = json.loads(cluster.command("status", "-o", "json").stdout)
+    return {each["kind"]: each["text"] for each in status["attention"]}
+
+
+def test_status_names_a_topic_at_its_budget_and_a_purge_frees_it(db, small):
+    jobs = fill_queue(db, 1000)
+    db.topic("other").publish(bytes(1000))
+    status = small.node(1).status()
+    assert status["message_bytes_max"] == 4 * LIMIT
+    assert 2 * LIMIT <= status["message_bytes"] < 2.1 * LIMIT
+    assert list(problems(small)) == ["topic_at_budget"]
+    assert "topic jobs takes no more messages" in problems(small)["topic_at_budget"]
+    assert "2 MiB of the budget of 4 MiB" in small.command("status").stdout
     fill(db)
-    assert jobs.count() == jobs.purge() > 1000
+    assert jobs.count() == jobs.purge() > 2000
     jobs.publish(bytes(100))
 
 
+def test_the_default_budget_does_not_shrink_as_the_nodes_fill_their_disk(make_cluster):
+    cluster = make_cluster(1).start()
+    before = cluster.node(1).status()["message_bytes_max"]
+    cluster.stop()
+    # The file takes no space, so a node that counts its own files now finds more.
+    with open(cluster.node(1).directory / "sparse", "wb") as file:
+        file.truncate(1 << 40)
+    cluster.start()
+    added = cluster.node(1).status()["message_bytes_max"] - before
+    assert added == pytest.approx((1 << 40) / 4, rel=0.05)
+
+
+def test_finished_jobs_never_stop_a_publish(db):
+    jobs = db.topic("jobs")
+    with jobs.subscribe(group="workers") as subscription:
+        for _ in range(10):
+            jobs.publish(bytes(1_500_000))
+            subscription.next(timeout=20).ack()
+
+
 @pytest.mark.parametrize(("max_attempts", "state"), [(1, "dead"), (2, "delayed")])
-def test_jobs_that_write_and_publish_get_past_failed_ones_in_a_full_cluster(
-    db, max_attempts, state
-):
+def test_jobs_that_publish_get_past_failed_ones_in_a_full_cluster(db, max_attempts, state):
     jobs = fill_queue(db, 1500)
     count = jobs.count()
     fill(db)
@@ -134,18 +162,29 @@ def test_jobs_that_write_and_publish_get_past_failed_ones_in_a_full_cluster(
 
     def handle(message):
         def forward(txn):
-            txn.increment("forwarded")
             txn.publish("next", bytes(1200))
             txn.ack(message)
 
         number = next(numbers)
         if number == count:
             stop.set()
-        if number <= 300:
+        if number <= 100:
             raise OSError("down " * 100)
         db.transact(forward)
 
     options = {"max_attempts": max_attempts, "backoff": 3600, "stop": stop, "idle": 30}
     jobs.work(handle, "workers", concurrency=16, **options)
-    assert getattr(jobs.groups()["workers"], state) == jobs.count() == 300
-    assert int(db.get("forwarded")) == db.topic("next").count() == count - 300
+    assert getattr(jobs.groups()["workers"], state) == 100
+    assert db.topic("next").count() == count - 100
+
+
+def test_status_names_a_group_that_failures_block_until_they_are_dropped(db, small):
+    jobs = db.topic("jobs")
+    jobs.publish_many([b"job"] * 1000)
+    with jobs.subscribe(group="workers") as subscription:
+        for message in subscription.fetch(400, timeout=20):
+            message.reject("down " * 100)
+        assert subscription.fetch(1, timeout=0.2) == []
+        assert "group workers of topic jobs gets no new" in problems(small)["group_blocked"]
+        assert jobs.drop_dead("workers") == 400
+        assert subscription.fetch(1, timeout=20)

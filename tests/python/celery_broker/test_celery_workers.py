@@ -246,8 +246,8 @@ def test_a_worker_that_was_cut_off_drops_the_tasks_that_it_has_lost(make_cluster
 
 
 @long
-def test_a_new_worker_drains_a_full_cluster(make_cluster, make_shop):
-    cluster = make_cluster(1, settings="limits: {data_bytes: 1MiB}").start()
+def test_a_new_worker_drains_a_full_queue(make_cluster, make_shop):
+    cluster = make_cluster(1, settings="limits: {message_bytes: 1MiB}").start()
     wait_for_version_4(cluster)
     shop = make_shop(url_of(cluster.config))
     results = []

@@ -74,6 +74,7 @@ ROWS = {
     "limits.checkpoint_bytes": row("1MiB"),
     "limits.log_segment": row("8MiB"),
     "limits.block_file": row("2MiB"),
+    "limits.message_bytes": row("60MB"),
     "limits.disk_reserve": row("1GiB"),
     "etcd.credentials": row("other.credentials", on="secured"),
     "etcd.cert_file": row("tls.crt", also=TLS),

@@ -106,7 +106,7 @@ groups:
           description: Check what it waits for, such as the archive, the disk or the reader of the node's log.
 
       - alert: PaxledgerDataNearLimit
-        expr: (paxledger_data_bytes + paxledger_queue_reserve_bytes or paxledger_data_bytes) / (paxledger_data_limit_bytes > 0) > 0.8
+        expr: paxledger_data_bytes / (paxledger_data_limit_bytes > 0) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -459,24 +459,38 @@ groups:
           summary: "Messages of {{ $labels.topic }} wait for its group {{ $labels.group }}, which has no worker"
           description: Start a worker, or delete the group if nobody needs it.
 
-      - alert: PaxledgerTopicUnlimited
-        expr: |
-          max by (job, topic) (paxledger_topic_unlimited) == 1
-            and on (topic) paxledger_zeromq_stored_messages_total
-        for: 1h
-        labels: {severity: info}
+      - alert: PaxledgerGroupOvertaken
+        expr: max by (job, topic) (increase(paxledger_topic_overtaken_messages_total[1h])) > 0
+        labels: {severity: warning}
         annotations:
-          summary: "The topic {{ $labels.topic }} of a ZeroMQ front grows without a limit"
-          description: Give it a retention before it fills the data limit.
+          summary: "The retention of {{ $labels.topic }} has deleted messages that a group had not done"
+          description: Add workers, or give the topic the default retention.
 
-      # Nodes report no sizes of topics, so this names the topics that have a tenth of all keys.
-      - alert: PaxledgerTopicFillsData
+      - alert: PaxledgerGroupBlocked
+        expr: max by (job, topic, group) (paxledger_group_blocked) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The group {{ $labels.group }} of {{ $labels.topic }} gets no new messages, because too many have failed"
+          description: Find out why its jobs fail. Then retry or drop its dead letters.
+
+      # A topic stops at half of what the other topics leave of the budget.
+      - alert: PaxledgerTopicNearBudget
         expr: |
-          max by (job, topic) (paxledger_topic_messages{state="kept"})
-            > on (job) group_left max by (job) (paxledger_keys) / 10
-            and on (job) (paxledger_data_bytes + paxledger_queue_reserve_bytes) / (paxledger_data_limit_bytes > 0) > 0.8
+          max by (job, topic) (2 * paxledger_topic_bytes / (paxledger_topic_bytes
+            + ignoring (topic) group_left ((paxledger_message_limit_bytes > 0) - paxledger_message_bytes))) > 0.8 < 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The topic {{ $labels.topic }} fills the data of {{ $labels.job }} with {{ $value }} messages"
-          description: "`paxledger status` names the group that they wait for. Start its workers, or purge the topic."
+          summary: "The topic {{ $labels.topic }} has {{ $value | humanizePercentage }} of the size at which it takes no more messages"
+          description: "`paxledger status` names the reader that is behind. Start it, purge the topic, or raise limits.message_bytes."
+
+      - alert: PaxledgerTopicAtBudget
+        expr: |
+          max by (job, topic) (paxledger_topic_bytes
+            >= ignoring (topic) group_left ((paxledger_message_limit_bytes > 0) - paxledger_message_bytes))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The topic {{ $labels.topic }} has used up its share of the budget, and takes no more messages"
+          description: "`paxledger status` names the reader that is behind. Start it, purge the topic, or raise limits.message_bytes."

@@ -50,6 +50,7 @@
       (list "timing" "resend" "5ms" "10min")
       (list "timing" "batch_wait" "0ms" "100ms")
       (list "limits" "data_bytes" "1MiB" "16TiB")
+      (list "limits" "message_bytes" "1MiB" "1024TiB")
       (list "limits" "batch_bytes" "4KiB" "2MiB")
       (list "limits" "window_bytes" "2MiB" "1GiB")
       (list "limits" "queue_bytes" "2MiB" "4GiB")

@@ -1,7 +1,7 @@
 // Lists the entries of the ZeroMQ front, locks, topics, subscribers and leases. It polls the console while it is open.
 import {h, setText, table} from "../elements.js";
 import {fromText, keyText, toText} from "../formats/bytes.js";
-import {format, formatSpan} from "../words.js";
+import {format, formatSize, formatSpan} from "../words.js";
 
 const OVERVIEW_MS = 1000;    // how often the open sheet asks: a renewal changes no key, so no watch tells of it
 const COUNTDOWN_MS = 100;
@@ -15,7 +15,7 @@ export class CoordinationPanel {
   #refusal = h("p", {class: "error", role: "alert"});      // of a revocation
   #more = h("p", {class: "more", hidden: true}, "There may be more. Type a prefix to find them.");
   #locks = new Listing("Locks", ["lock", "holder", "token", "waiting"], "Nobody holds a lock.");
-  #topics = new Listing("Topics", ["topic", "messages", "group", "waiting", "held", "delayed", "dead", "oldest"],
+  #topics = new Listing("Topics", ["topic", "messages", "size", "group", "waiting", "held", "delayed", "dead", "oldest"],
                         "There are no topics.");
   #subscribers = new Listing("Subscribers", ["topic", "subscriber", "behind", "oldest", "reader", "pruning"], "");
   #entries = new Listing("ZeroMQ", ENTRY_COLUMNS, "");
@@ -94,11 +94,13 @@ function lockCells({name, holder, token, waiting, waiters}) {
 }
 
 // One row for each group.
-function topicCells({name, messages, delayed, groups}) {
-  const rows = groups.map(group => [keyText(group.name), ...[group.waiting, group.held, group.delayed, group.dead].map(n => format(n)),
+function topicCells({name, messages, delayed, bytes, lost, groups}) {
+  const rows = groups.map(group => [keyText(group.name) + (group.blocked ? " (blocked by failures)" : ""),
+                                    ...[group.waiting, group.held, group.delayed, group.dead].map(n => format(n)),
                                     group.oldest_age_s === null ? "" : formatSpan(1000 * group.oldest_age_s)]);
-  const kept = format(messages) + (delayed ? ` + ${format(delayed)} delayed` : "");
-  return (rows.length ? rows : [Array(6).fill("")]).map((cells, i) => [...i ? ["", ""] : [keyText(name), kept], ...cells]);
+  const kept = format(messages) + (delayed ? ` + ${format(delayed)} delayed` : "") + (lost ? `, ${format(lost)} deleted before they were done` : "");
+  const own = [keyText(name), kept, formatSize(bytes)];
+  return (rows.length ? rows : [Array(6).fill("")]).map((cells, i) => [...i ? ["", "", ""] : own, ...cells]);
 }
 
 function subscriberCells({topic, name, lag, lag_exact, age_s, holder, waiting, pruning}) {
