@@ -23,8 +23,10 @@ void ClientService::take(const Call& call, wire::MessagesRequest& request) {
   ++counters_->message_reads;
   const kv::MessageQuery& query = request.query;
   const bool may_wait = !query.reads_kept() && query.count_max > 0;
-  engine::Poll poll{.query = {keys_to_wait_for(query), kv::PastPlace{query.after.next(), {}}},
-                    .messages = std::make_shared<const kv::MessageQuery>(query)};
+  engine::Poll poll;
+  poll.query.range = keys_to_wait_for(query);
+  poll.query.from = kv::PastPlace{query.after.next(), {}};
+  poll.messages = std::make_shared<const kv::MessageQuery>(query);
   const std::uint32_t wait_ms = may_wait ? request.wait_ms : 0;
   add_poll(call, std::move(request), std::move(poll), wait_ms);
 }
