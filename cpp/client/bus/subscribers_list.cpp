@@ -91,6 +91,8 @@ Async<Result<void>> SubscriberSurvey::add(const SubscriberKeys& keys, const Stor
   const Revision had = std::max(place.after, place.received);
   Result<MessagesAhead> kept = Error{ErrorCode::overloaded, "the upgrade is not done"};
   if (!awaits_upgrade_) kept = co_await look_at_kept(calls_, keys.topic, had, call_);
+  // A place in the future, as after an import, has nothing ahead of it.
+  if (!kept && kept.error().code == ErrorCode::bad_request) kept = MessagesAhead();
   if (!kept && kept.error().code != ErrorCode::overloaded) co_return kept.error();
   awaits_upgrade_ = !kept;
 

@@ -6,6 +6,7 @@
 #include "core/kv/commands/origin.hpp"
 #include "core/kv/runs/published.hpp"
 #include "core/kv/topics_as_keys/conversion.hpp"
+#include "core/kv/user.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -105,7 +106,9 @@ bool MessagePlan::wants(std::string_view list) const {
   const std::string_view topic = topic_of(list);
   const bool is_of_parts = list.size() > topic.size() + kTopicInfix.size();
   if (topic.empty() || is_of_parts != query.of_parts) return false;
-  return query.is_prefix ? topic.starts_with(query.topic) : topic == query.topic;
+  if (!query.is_prefix) return topic == query.topic;
+  // As with a range of keys, a prefix has system keys only if it begins with one.
+  return topic.starts_with(query.topic) && is_system_key(topic) == is_system_key(query.topic);
 }
 
 bool MessagePlan::has_room_for(const Run& run) const {
