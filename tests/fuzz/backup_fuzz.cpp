@@ -6,6 +6,7 @@
 #include "base/invariant.hpp"
 #include "base/os/input_file.hpp"
 #include "core/engine/checkpoints/snapshot.hpp"
+#include "core/kv/runs/run_list.hpp"
 #include "core/kv/user.hpp"
 #include "fuzz/forged_state.hpp"
 #include "fuzz/memory_files.hpp"
@@ -17,8 +18,8 @@
 namespace paxledger::fuzz {
 namespace {
 
-constexpr std::string_view kStateBackupMagic = "paxledger/backup/1\n";
-constexpr std::string_view kHistoryMagic = "paxledger/history/2\n";
+constexpr std::string_view kStateBackupMagic = "paxledger/backup/2\n";
+constexpr std::string_view kHistoryMagic = "paxledger/history/3\n";
 constexpr std::size_t kHistoryHeadBytes = kHistoryMagic.size() + 12;
 constexpr std::uint8_t kRangeKind = 4;
 constexpr std::size_t kUserEntryBytesMax = 4096;  // It keeps the seeds of states small.
@@ -105,6 +106,31 @@ Seeds backup_range_seeds() {
   return seeds;
 }
 
+// The input is `length:u32 page content`: the head page of a topic, and the content of its
+// messages.
+bool fuzz_backup_messages(std::string_view input) {
+  ByteReader in(input);
+  kv::Tree state;
+  state.put({kv::RunList(state, "t#topic/").page_key(kv::kHeadBound), in.sized()});
+  auto places = kv::decode_placed(in.rest());
+  if (!places) return false;
+  const auto check = [](const backup::KeptRun& kept, std::span<const std::string_view> values) {
+    invariant(values.size() == kept.run.count, "each message of a run has a value");
+    return Result<void>();
+  };
+  backup::MessageSearch search(state, check);
+  return search.add(backup::SignedMessages{{}, std::move(*places)}) &&
+         search.finish().is_complete();
+}
+
+Seeds backup_messages_seeds() {
+  const kv::Location at{Height(7), 1, 2};
+  std::string seed;
+  append_sized(seed, kv::RunPage{.runs = {{Revision(5), 2, at}}}.encode());
+  kv::append_placed(seed, {at, {"first", "second"}});
+  return {seed};
+}
+
 // The input is `height:u64 chain:bytes[32] entry*`. It is read as a backup and as a snapshot.
 bool fuzz_forged_state(std::string_view input) {
   ByteReader in(input);
@@ -149,6 +175,7 @@ Targets backup_targets() {
   return {{"backup", fuzz_backup, backup_seeds},
           {"history_backup", fuzz_history_backup, history_backup_seeds},
           {"backup_stretch", fuzz_backup_range, backup_range_seeds},
+          {"backup_messages", fuzz_backup_messages, backup_messages_seeds},
           {"forged_state", fuzz_forged_state, forged_state_seeds, /*quick_inputs=*/500}};
 }
 

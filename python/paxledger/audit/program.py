@@ -10,10 +10,11 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 from .answers import ANSWER_MAGIC, Answer, verify_answer
+from .backups import BACKUP_MAGIC, FIRST_BACKUP_MAGIC, verify_backup
 from .blocks import Block, Head, cluster_id
 from .checkpoints import Checkpoint, ClusterKeys
 from .nodes import NodeAudit, audit_node, check_checkpoint, compare_nodes, find_nodes
-from .proofs import BACKUP_MAGIC, verify_backup, verify_receipt
+from .proofs import verify_receipt
 from .reader import Damage, OtherFormat
 from .text_files import STANDARD_INPUT, open_input, read_lines, read_note
 from .transactions import PUT, Step, read_steps
@@ -76,13 +77,15 @@ def _audit_file(path: Path, keys: ClusterKeys) -> int:
         if start.startswith(_ZSTD_MAGIC):
             print(f"{path}: decompress it first, with `zstd -dc`", file=sys.stderr)
             return 2
-        if start == BACKUP_MAGIC:
-            checkpoint, count = verify_backup(file, keys)
-            print(f"{path}: a complete backup of {count} keys\n{_signed(checkpoint, keys)}")
+        if start in (BACKUP_MAGIC, FIRST_BACKUP_MAGIC):
+            backup = verify_backup(start, file, keys)
+            messages = f" and {backup.messages} messages" if backup.messages else ""
+            print(f"{path}: a complete backup of {backup.keys} keys{messages}")
+            print(_signed(backup.checkpoint, keys))
             return 0
         data = start + file.read()
     if named := re.match(rb"paxledger/(answer|backup|receipt)/(\d{1,9})\n", data):
-        known = 3 if named[1] == b"receipt" else 1
+        known = {b"receipt": 3, b"backup": 2, b"answer": 1}[named[1]]
         if int(named[2]) > known:
             raise OtherFormat.of(f"{path}: the {named[1].decode()}", int(named[2]), known)
     if data.startswith(ANSWER_MAGIC):

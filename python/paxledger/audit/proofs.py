@@ -1,22 +1,19 @@
-"""Proofs, receipts and backups (docs/spec/proof-format.md)."""
+"""Proofs and receipts (docs/spec/proof-format.md)."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from hashlib import sha256
-from typing import BinaryIO
 
 from .checkpoints import Checkpoint, ClusterKeys
 from .reader import Damage, Reader
 from .transactions import read_steps
-from .tree import STATE_PREFIX, SYSTEM_PREFIX, Entry, KeyRange, verify_range
+from .tree import STATE_PREFIX, Entry, KeyRange, verify_range
 
 RECEIPT_MAGIC = b"paxledger/receipt/1\n"
 TRANSACTION_RECEIPT_MAGIC = b"paxledger/receipt/2\n"  # its value is the writes, its key empty
 INCREMENT_RECEIPT_MAGIC = b"paxledger/receipt/3\n"  # the same, if a write is an increment
-BACKUP_MAGIC = b"paxledger/backup/1\n"
 RECEIPT_PREFIX = STATE_PREFIX + b"receipt/"
-PAGE_BYTES_MAX = 1 << 26
 
 
 @dataclass(frozen=True)
@@ -83,23 +80,3 @@ def verify_receipt(data: bytes, keys: ClusterKeys) -> Receipt:
         proof.checkpoint,
         signers,
     )
-
-
-def verify_backup(pages: BinaryIO, keys: ClusterKeys) -> tuple[Checkpoint, int]:
-    """Verify what follows BACKUP_MAGIC. Return the checkpoint and the number of users' keys."""
-    checkpoint, start, count = None, b"", 0
-    while checkpoint is None or start:
-        size = Reader(pages.read(4)).integer(4)
-        if size > PAGE_BYTES_MAX:
-            raise Damage(f"a page of {size} bytes, expected at most {PAGE_BYTES_MAX}")
-        page = Proof.decode(Reader(pages.read(size)).take(size))
-        if checkpoint is None:
-            checkpoint = page.checkpoint
-            checkpoint.verify(keys)
-        if page.checkpoint != checkpoint or page.range.start != start or start not in page.range:
-            raise Damage("a page does not continue the one before it")
-        start = page.range.end
-        count += sum(not entry.key.startswith(SYSTEM_PREFIX) for entry in page.entries)
-    if pages.read(1):
-        raise Damage("bytes follow the last page")
-    return checkpoint, count

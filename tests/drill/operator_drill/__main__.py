@@ -72,8 +72,9 @@ def _prepare(options: argparse.Namespace, upgrades: bool) -> Setup:
         if built.returncode != 0:
             raise OSError(f"cannot build the release {LAST_RELEASE}; use --last-release")
         last = Path(built.stdout.strip())
-    if upgrades and not os.access(last / "paxledgerd", os.X_OK):
-        raise OSError(f"{last} lacks paxledgerd")
+    for name in ("paxledger", "paxledgerd") if upgrades else ():
+        if not os.access(last / name, os.X_OK):
+            raise OSError(f"{last} lacks {name}")
     if not PYTHON.exists():
         raise OSError(f"there is no {PYTHON}, which needs pyzmq; run scripts/internal/venv")
     programs = options.programs.resolve()

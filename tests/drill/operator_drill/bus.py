@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 
 from accounting import audit
@@ -96,7 +97,8 @@ class Bus:
             fault.until = min(fault.until, self._settled_at)
 
     def _scan(self, name: str) -> list[Stored]:
-        return messages_of(self._shell.ask(f"app scan 'bus/{name}#topic/message/'")["items"])
+        lines = self._shell.read(f"kept_messages bus/{name}").splitlines()
+        return messages_of([json.loads(line) for line in lines])
 
     def _read_stored(self, name: str, model: Model) -> list[Stored]:
         """Return all messages that a topic has or had, and tell the model."""

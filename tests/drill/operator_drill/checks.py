@@ -131,12 +131,10 @@ def check_erased(drill: Drill) -> None:
 
 
 def check_jobs(drill: Drill) -> None:
-    """Each job runs, never early, and never after it was acknowledged. Other messages stay."""
+    """Each job runs, never early, and never after it was acknowledged. Delayed messages stay."""
     model = drill.model
-    kept = _scan(drill, "'later#topic/'")
-    for part, promised in ("message", model.facts.waiting), ("delayed", model.facts.delayed):
-        found = [value for key, value in kept if key.startswith(f"later#topic/{part}/")]
-        expect_same(f"later#topic/{part}/", sorted(found), sorted(promised))
+    delayed = [value for _, value in _scan(drill, "'later#topic/delayed/'")]
+    expect_same("the delayed messages", sorted(delayed), sorted(model.facts.delayed))
 
     drill.shell.run("eventually jobs_are_done")
     unfinished = {name: job for name, job in model.jobs.items() if job.finished is None}
@@ -153,6 +151,11 @@ def check_jobs(drill: Drill) -> None:
         job.finished = now.revision
 
 
+def check_backlog(drill: Drill) -> None:
+    """Every node has each message that still waits for a reader."""
+    drill.backlog.check(drill.model.facts)
+
+
 def check_bus(drill: Drill) -> None:
     """Each message of the ZeroMQ programs has arrived once, unless a documented cause applies."""
     drill.bus.check(drill.model, drill.name("check"))
@@ -165,6 +168,7 @@ CHECKS = (
     check_access,
     check_front,
     check_erased,
+    check_backlog,
     check_bus,
     check_jobs,
 )

@@ -33,6 +33,8 @@ class Cluster:
     def found(self, history: str) -> None:
         """Make the machines, and start a new cluster with this `history` setting."""
         self._shell.run("make_machines")
+        if self.old:
+            self._shell.run("CLIENTS=$LAST_RELEASE")
         for line in (*SETTINGS, f"history: {history}"):
             self._shell.run(f"echo '{line}' >>settings.yaml")
         self.init("m1")

@@ -9,6 +9,7 @@ import json
 import random
 from collections.abc import Iterator
 
+from .backlog import Backlog
 from .bus import Bus
 from .cluster import Cluster
 from .model import Backup, Change, Job, Model, Moment
@@ -30,6 +31,7 @@ class Drill:
         self.shell = shell
         self.cluster = Cluster(shell, is_old)
         self.bus = Bus(shell)
+        self.backlog = Backlog(shell, self.cluster)
         self.front_has_prefix = front_has_prefix
         self.model = Model()
         self.random = random.Random()
@@ -53,6 +55,7 @@ class Drill:
             self.add_user(user)
         self.shell.run("eventually app topic jobs --add-group workers --until-acked")
         self.bus.set_up()
+        self.backlog.set_up()
         self.connect("m1")
         for user, role in ("root", "root"), ("alice", "clerk"):
             self.shell.run(f"etcd auth/user/add {etcd_request(name=user, password='example')}")
@@ -146,11 +149,12 @@ class Drill:
             self.shell.run("grow 3")
 
     def leave_messages(self) -> None:
-        """Publish a message that nobody takes, and one that is not due during the drill."""
+        """Publish a message that nobody takes, one that is not due during the drill, and more."""
         name = self.name("message")
         self.shell.run(f"app publish later {name} && app publish later {name} --delay 1d")
         self.model.facts.waiting.append(name)
         self.model.facts.delayed.append(name)
+        self.backlog.advance(self.model.facts, self.name("batch"), self.random)
 
     @contextlib.contextmanager
     def traffic(self) -> Iterator[None]:

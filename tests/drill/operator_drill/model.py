@@ -37,6 +37,9 @@ class Facts:
     guest: str = ""  # another user of the front
     waiting: list[str] = field(default_factory=list)  # messages that no worker takes
     delayed: list[str] = field(default_factory=list)  # messages that are due in a day
+    backlog: list[str] = field(default_factory=list)  # all messages of that topic
+    read: dict[str, int] = field(default_factory=dict)  # how many each of its readers has had
+    large: list[str] = field(default_factory=list)  # the names of the large messages
 
 
 @dataclass(frozen=True)

@@ -245,8 +245,11 @@ writes_snapshot() {
 
 # ---- clients
 
+# Clients that use topics must be of the last release until the nodes are upgraded.
+CLIENTS=$PROGRAMS
+
 app() {
-  paxledger "$@" -f app.credentials --timeout "${PATIENCE}s" -o json
+  "$CLIENTS/paxledger" "$@" -f app.credentials --timeout "${PATIENCE}s" -o json
 }
 
 # mark NAME: writes a key, and remembers the revision as a moment for `at`.
@@ -355,8 +358,20 @@ stop_writer() {
 # Each line of `worked` has a job, and the microsecond at which it ran.
 start_worker() {
   # shellcheck disable=SC2016 # The job's shell expands it.
-  launch worker paxledger work jobs --group workers -f app.credentials --timeout "${PATIENCE}s" -- \
+  launch worker "$CLIENTS/paxledger" work jobs --group workers -f app.credentials --timeout "${PATIENCE}s" -- \
     bash -c 'read -r job; echo "$job ${EPOCHREALTIME/./}" >>worked'
+}
+
+# kept_messages TOPIC OPTION…: prints all messages that the topic keeps, as lines of JSON.
+kept_messages() {
+  local topic
+  topic=$(app topic "$1") && [[ $topic =~ \"messages\":([0-9]+) ]] || fail "no count of $1: $topic" || return
+  ((BASH_REMATCH[1] == 0)) || app subscribe "$1" --limit "${BASH_REMATCH[1]}" "${@:2}"
+}
+
+# publish_large NAME BYTES: the message repeats the name.
+publish_large() {
+  yes "$1" | head -c "$2" | app publish large -
 }
 
 jobs_are_done() {
@@ -369,7 +384,7 @@ jobs_are_done() {
 
 # start_zeromq TOPIC PORT OPTION…: runs a front with one entry, and waits until it listens.
 start_zeromq() {
-  launch "zeromq-$1" paxledger zeromq -f bus.credentials "bus/$1" --bind "tcp://127.0.0.1:$2" "${@:3}"
+  launch "zeromq-$1" "$CLIENTS/paxledger" zeromq -f bus.credentials "bus/$1" --bind "tcp://127.0.0.1:$2" "${@:3}"
   eventually is_listening "$2"
 }
 
@@ -413,7 +428,7 @@ zeromq_has_passed() {
 
 # news_has_stored LABEL: succeeds if the two newest messages of that topic are those of send_zeromq.
 news_has_stored() {
-  (($(paxledger scan 'bus/news#topic/message/' --reverse --limit 2 --full -f app.credentials | grep -cF "$1") == 2))
+  (($(kept_messages bus/news --frames | tail -n 2 | grep -cF "$1") == 2))
 }
 
 zeromq_gaps_are() {

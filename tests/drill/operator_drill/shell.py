@@ -84,9 +84,13 @@ class Shell:
         self._question = line
         return self._execute(line)
 
+    def read(self, line: str) -> str:
+        """Probe with a line that must succeed, and return its output."""
+        return _output_of(line, self.probe(line))
+
     def ask(self, line: str) -> Any:
         """Probe with a line that must succeed, and return the JSON that it prints."""
-        return json.loads(_output_of(line, self.probe(line)))
+        return json.loads(self.read(line))
 
     def comment(self, text: str) -> None:
         """Begin a paragraph of the script."""

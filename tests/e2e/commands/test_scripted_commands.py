@@ -75,27 +75,33 @@ def test_txn_orders_numbers_as_bytes_only_if_told(one):
         assert (run.returncode != 0) == ("as_bytes" in run.stderr) == is_refused
 
 
-def test_import_refuses_a_topic_that_is_ahead_of_the_cluster(one, make_cluster):
-    one.command("publish", "t", "--lines", input_text="a\nb\nc")  # they share the key of their time
+def test_import_refuses_messages_and_a_topic_that_is_ahead_of_the_cluster(one, make_cluster):
+    one.command("publish", "t", "--lines", input_text="a\nb\nc")
     one.json("subscribe", "t", "--group", "g", "--limit", 1)
     one.json("put", "z", "v")
     keys = one.command("scan", "-o", "jsonl").stdout
+    cursor, published, _ = keys.splitlines()
+    old_message = json.dumps({"key": f"t#topic/message/{1:020}", "value": "a"})
     new = make_cluster(1).start()
-    for line in keys.splitlines()[:2]:  # the cursor, and a message
+    for line, reason in (
+        (cursor, "has reached revision"),
+        (published, "has messages"),
+        (old_message, "has messages"),
+    ):
         run = new.command("import", "-", "--topics", "keep", input_text=line)
-        assert run.returncode == 6 and "line 1: the topic t" in run.stderr
+        assert run.returncode == 6 and f"line 1: the topic t {reason}" in run.stderr
     run = new.command("import", "-", "--topics", "skip", input_text=keys)
-    assert (run.stdout, run.stderr) == ("imported 1 key, skipped 5\n", "")
+    assert (run.stdout, run.stderr) == ("imported 1 key, skipped 2\n", "")
 
-    # It can return to its own cluster. A message that a member held is given out again.
-    one.json("delete", "--all")
+    # A group can return to its own cluster. A message that a member held is given out again.
+    one.json("delete", "--prefix", "t#topic/group/", "--topics-and-locks")
+    group = cursor + "\n"
     for kind in ("held", "open"):
-        keys += json.dumps({"key": f"t#topic/group/g#{kind}/{1:020}", "value": "true"}) + "\n"
-    run = one.command("import", "-", input_text=keys)
+        group += json.dumps({"key": f"t#topic/group/g#{kind}/{1:020}", "value": "true"}) + "\n"
+    run = one.command("import", "-", input_text=group)
     assert run.returncode == 6 and "--topics keep" in run.stderr
-    assert one.command("import", "-", "--topics", "keep", input_text=keys).returncode == 0
-    one.json("publish", "t", "d")
-    assert one.command("subscribe", "t", "--group", "g", "--limit", 4).stdout == "a\nb\nc\nd\n"
+    assert one.command("import", "-", "--topics", "keep", input_text=group).returncode == 0
+    assert one.command("subscribe", "t", "--group", "g", "--limit", 3).stdout == "a\nb\nc\n"
 
 
 def test_import_skips_locks_and_refuses_leases(one):

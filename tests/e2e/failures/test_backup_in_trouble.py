@@ -51,8 +51,10 @@ def test_nodes_with_full_disks_sign_a_backup_of_all_writes(
     wait_until("the version is final", lambda: all(n.version("cluster") > 2 for n in cluster.nodes))
     cluster.json("backup", history, "--history")
     keys = save_keys(cluster)
+    cluster.json("publish", "jobs", "in a file")
     small_disk.fill()
-    assert client.put(b"last", os.urandom(50_000).hex().encode()).ok, "the log has its space"
+    waiting = os.urandom(25_000).hex()
+    cluster.json("publish", "jobs", waiting)  # The log has its space, but the block must wait.
     for node in cluster.nodes:
         node.wait_status("has no room", lambda status: status["disk_full"])
     data, trust = contents(cluster), cluster.data_dir / "client.trust"
@@ -66,7 +68,9 @@ def test_nodes_with_full_disks_sign_a_backup_of_all_writes(
     for file in (plain, history):
         new = make_cluster(1)
         new.json("restore", file, "--keys", keys)
-        assert contents(new) == data
+        assert contents(new).keys() == data.keys()
+        assert contents(new, "large/") == {key: data[key] for key in data if "large/" in key}
+        assert new.command("subscribe", "jobs", "--limit", 2).stdout == f"in a file\n{waiting}\n"
 
     assert cluster.json("prune", "--before", "1", "--dry-run")["first_block"] > 1
     run = cluster.command("prune", "--before", "now", "--yes")

@@ -24,7 +24,7 @@ from waiting import wait_until
 
 USAGE, REFUSED, CORRUPT = 2, 6, 7
 PROVE, PRUNED = 6, 12
-MAGIC = b"paxledger/backup/1\n"
+MAGIC = b"paxledger/backup/2\n"
 # More than one page, and keys on both sides of the system keys.
 DATA = {b"\0": b"", b"alice": b"555-0100", b"\xff\xff": b"last"}
 DATA |= {b"large/%d" % n: bytes([n]) * (1 << 20) for n in range(5)}

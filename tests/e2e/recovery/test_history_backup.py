@@ -17,7 +17,7 @@ from cluster_fixtures import MakeCluster
 from recovery.test_backup import back_up, zstd
 
 USAGE, REFUSED, CORRUPT = 2, 6, 7
-MAGIC = b"paxledger/history/2\n"
+MAGIC = b"paxledger/history/3\n"
 HEADER = len(MAGIC) + 12
 
 

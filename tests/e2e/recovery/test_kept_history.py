@@ -19,7 +19,7 @@ from recovery.test_history_backup import contents, file_of, records, write_at_ra
 from waiting import scaled, wait_until
 
 USAGE, REFUSED, CORRUPT = 2, 6, 7
-MAGIC = b"paxledger/history/2\n"
+MAGIC = b"paxledger/history/3\n"
 STRETCH = 4
 
 
@@ -134,7 +134,7 @@ def test_the_stored_sample_answers_and_an_edited_one_is_not_believed(
     assert tool.command(*diff).returncode == REFUSED
     assert tool.json(*history, "--diff")["changes"][-1]["previous_pruned"]
 
-    edit(bytes, b"paxledger/history/3\n")
+    edit(bytes, b"paxledger/history/4\n")
     run = tool.command("verify", file)
     assert run.returncode == USAGE and "newer release" in run.stderr
 

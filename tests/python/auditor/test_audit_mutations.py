@@ -26,7 +26,8 @@ from test_audit import CLUSTER, checkpoint_at, frame_ends, framed, sealed, vecto
 
 from cluster import ROOT
 from paxledger import audit
-from paxledger.audit.proofs import BACKUP_MAGIC, RECEIPT_PREFIX, TRANSACTION_RECEIPT_MAGIC
+from paxledger.audit.backups import BACKUP_MAGIC
+from paxledger.audit.proofs import RECEIPT_PREFIX, TRANSACTION_RECEIPT_MAGIC
 from paxledger.audit.reader import Reader
 from paxledger.audit.tree import STATE_PREFIX, Entry, tree_digest
 

@@ -8,7 +8,7 @@ from ..checks import check_bus, check_jobs, expect
 from ..cluster import MACHINES, others
 from ..drill import USERS, Drill
 from ..model import Backup, Moment
-from .damage import HARMS, list_files
+from .damage import DAMAGED, HARMS, File, list_files
 
 
 def backup(drill: Drill) -> None:
@@ -164,7 +164,7 @@ def recover(drill: Drill) -> None:
     drill.shell.run(f"stop {survivor}")
     old = [file for file in list_files(drill, survivor, "blocks") if file.heights.stop <= snapshot]
     if old:
-        drill.shell.run(f"{drill.random.choice(HARMS)} {drill.random.choice(old).word} 500")
+        _harm_before_recovery(drill, survivor, drill.random.choice(old))
     drill.shell.run(f"on {survivor} recover --yes")
     _check_delays(drill, survivor)
     drill.shell.run(f"on {survivor} down")
@@ -176,6 +176,17 @@ def recover(drill: Drill) -> None:
     if not drill.front_has_prefix:
         drill.add_user("front")
     _resume(drill, survivor)
+
+
+def _harm_before_recovery(drill: Drill, survivor: str, file: File) -> None:
+    """Damage a block file. If that costs kept messages, `recover` must refuse; then mend it."""
+    shell = drill.shell
+    shell.run(f'harmed={file.word} && cp "$harmed" intact')
+    shell.run(f'{drill.random.choice(HARMS)} "$harmed" 500')
+    asked = shell.attempt(f"on {survivor} recover")
+    if asked.code == DAMAGED:
+        expect("--accept-data-loss" in asked.errors, f"recover says: {asked.errors}")
+        shell.run('cp intact "$harmed"')
 
 
 def _check_delays(drill: Drill, machine: str) -> None:

@@ -16,6 +16,7 @@ FAILING = 100  # They stay below the share of the data at which a group is block
 def full_queue(drill: Drill) -> None:
     """Fill a queue with jobs and the data with keys. Work through the jobs while some fail."""
     shell, machine = drill.shell, drill.random.choice(MACHINES)
+    drill.backlog.delete_large(drill.model.facts)
     _restart_with(drill, machine, f"s/^limits: {{/&{LIMIT}/")
     shell.run("eventually all_agree_on data_bytes_max")
     shell.run("eventually all_agree_on message_bytes_max")

@@ -63,7 +63,7 @@ def fill_disk(drill: Drill) -> None:
 
 
 def upgrade(drill: Drill) -> None:
-    """Restart one node after another with today's program."""
+    """Restart one node after another with today's program, and then the clients of topics."""
     cluster = drill.cluster
     with drill.traffic():
         for machine in drill.random.sample(MACHINES, 3):
@@ -72,5 +72,13 @@ def upgrade(drill: Drill) -> None:
             cluster.start(machine)
             cluster.settle()
             drill.deploy()
+        # The old clients hold the version back, so the topics are still keys.
+        cluster.await_status("m1", '"cluster_version":5')
+    drill.disconnect()
+    drill.shell.run("CLIENTS=$PROGRAMS")
+    drill.shell.run("on m1 upgrade --now")
+    # The conversion begins now, so the first requests wait for it.
+    with drill.traffic():
+        drill.connect("m1")
         newest = cluster.reports()["m1"]["versions"]["program"]
         cluster.await_status("m1", f'"cluster_version":{newest}')
