@@ -24,7 +24,14 @@ from paxledger.errors import BadRequest, CompareFailed, Conflict, Pruned
 from paxledger.keys.commits import check_reads_digits
 from paxledger.keys.entries import Entry
 from paxledger.keys.pages import entries_of, values_of
-from paxledger.transport.arguments import Key, encode_value, key_bytes, limit_of, timeout_of
+from paxledger.transport.arguments import (
+    Key,
+    encode_message,
+    encode_value,
+    key_bytes,
+    limit_of,
+    timeout_of,
+)
 from paxledger.transport.calls import Caller, Outcome, T, succeeded
 from paxledger.transport.connection import seconds
 from paxledger.transport.lock_scopes import RawGuard
@@ -129,7 +136,7 @@ class Workspace:
         """Add a message to the topic of this name with the writes; see `Topic.publish`."""
         name = name_bytes("topic", topic)
         terms = publish_terms(delay, id, id_ttl)
-        self._open_attempt.publish(name, encode_value(self._choose(codec), topic, value), *terms)
+        self._open_attempt.publish(name, encode_message(self._choose(codec), topic, value), *terms)
 
     def delete(self, key: Key) -> None:
         """Delete a key when the transaction commits."""
