@@ -160,7 +160,11 @@ std::optional<Revision> RunWriter::drop_acknowledged(NumberRange range) {
 }
 
 void RunWriter::drop_if_acknowledged(NumberRange range) {
-  const std::optional<Revision> rest = drop_acknowledged(range);
+  // Each range takes four searches in each group, and a command may have thousands of ranges. So a
+  // block does only this much at once, and leaves the others to the sweep.
+  constexpr std::uint64_t kWorkMax = 50'000;
+  const bool must_wait = writes_.block_work().keys > kWorkMax && !acking_groups().empty();
+  const std::optional<Revision> rest = must_wait ? range.first : drop_acknowledged(range);
   if (!rest) return;
   const auto pending = writes_.find(keys_.sweep_key());
   const Revision from = pending ? Revision(decimal_in(pending->value)) : *rest;
