@@ -164,7 +164,7 @@ def test_prune_erases_what_shares_a_block_with_kept_messages(make_cluster):
         jobs.publish(large)
         db.put("password", b"deleted secret")
         db.delete("password")
-        with jobs.subscribe(group="workers", prefetch=1) as worker:
+        with jobs.subscribe(group="workers") as worker:
             worker.next(timeout=scaled(10)).ack()
 
     cluster.json("prune", "--before", "now", "--yes")
