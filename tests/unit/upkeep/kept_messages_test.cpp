@@ -244,6 +244,7 @@ TEST(Compression, WaitsWhileTheHistoryTurnsOverQuickly) {
   node.policy.bytes_max = 8 * kBusFileBytes;
   node.situation.may_compress = true;
   node.start();
+  cluster.pass(1);
   for (int second = 0; second < 5; ++second) {
     cluster.fill(1);
     cluster.pass(1);
