@@ -146,6 +146,7 @@ void append_topics(kv::TopicPage& all, kv::TopicPage page) {
       std::ranges::move(topic.groups, std::back_inserter(all.topics.back().groups));
     }
   }
+  all.version = page.version;
   all.next = std::move(page.next);
 }
 
