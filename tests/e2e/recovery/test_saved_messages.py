@@ -29,7 +29,10 @@ def connect(cluster: Cluster) -> paxledger.Client:
 
 
 def publish(db: paxledger.Client, topic: str, values: list[bytes]) -> Messages:
-    return list(zip(db.topic(topic).publish_many(values), values, strict=True))
+    """The values must fit into one command, or be one large message."""
+    db.topic(topic).publish_many(values)
+    ((first, *_),) = json.loads(db.get(f"{topic}#topic/published"))["runs"]
+    return list(enumerate(values, first))
 
 
 def kept(cluster: Cluster, topic: str) -> Messages:
@@ -52,10 +55,10 @@ def test_readers_continue_and_finished_messages_are_left_out(make_cluster: MakeC
     with connect(old) as db:
         jobs = db.topic("jobs")
         jobs.add_subscriber("archive")
-        sent = publish(db, "jobs", [b"dead", os.urandom(3 << 20)])
-        sent += publish(db, "jobs", [b"job %d" % n for n in range(5000)])
+        sent = publish(db, "jobs", [b"dead"]) + publish(db, "jobs", [os.urandom(3 << 20)])
+        sent += publish(db, "jobs", [b"job %d" % n for n in range(3000)])
         other = publish(db, "other", [b"between"])
-        sent += publish(db, "jobs", [os.urandom(5 << 20), b"last"])
+        sent += publish(db, "jobs", [os.urandom(5 << 20)]) + publish(db, "jobs", [b"last"])
         with jobs.subscribe("workers") as member:
             member.next(scaled(20)).reject("no")
             assert take(member, 20) == sent[1:21]
@@ -107,8 +110,8 @@ def test_a_changed_or_removed_message_is_detected(make_cluster: MakeCluster) -> 
 
 
 @contextlib.contextmanager
-def changing_replies(endpoint: str, old: bytes, new: bytes) -> Iterator[str]:
-    """Yields a proxy of a node that replaces these bytes in each reply."""
+def lying(endpoint: str) -> Iterator[str]:
+    """Yields a proxy of a node that sends other bytes for one message, and signs another text."""
     stop = threading.Event()
     context: zmq.Context[zmq.Socket[bytes]] = zmq.Context.instance()
 
@@ -119,7 +122,8 @@ def changing_replies(endpoint: str, old: bytes, new: bytes) -> Iterator[str]:
                 sender, packet = front.recv_multipart()
                 back.send(packet)
             if back.poll(2):
-                front.send_multipart([sender, back.recv().replace(old, new)])
+                reply = back.recv().replace(b"pay alice", b"pay mally")
+                front.send_multipart([sender, reply.replace(b"\nanswer ", b"\nforged ")])
 
     with context.socket(zmq.ROUTER) as front, context.socket(zmq.DEALER) as back:
         front.linger = back.linger = 0
@@ -138,7 +142,7 @@ def test_a_node_that_sends_other_bytes_is_outvoted(make_cluster: MakeCluster) ->
     cluster = make_cluster().start()
     cluster.json("publish", "pay", "pay alice")
     file = back_up(cluster)
-    with changing_replies(cluster.node(1).endpoint, b"pay alice", b"pay mally") as liar:
+    with lying(cluster.node(1).endpoint) as liar:
         endpoints = [f"--endpoint={each}" for each in (liar, *cluster.endpoints[1:])]
         assert cluster.command("backup", file, *endpoints).returncode == 0
         assert b"pay alice" in zstd(file.read_bytes(), "-d")
@@ -273,8 +277,9 @@ def test_a_carry_and_a_pruning_do_not_disturb_a_backup(make_cluster: MakeCluster
     with pipe.open("rb") as reader:
         start = reader.read(1000)  # The backup has its state, and now waits for this reader.
         old.command("prune", "--before", "now", "--yes", "--timeout", "3s")
-        assert '"kind":"carry"' in old.command("log", "-o", "json").stdout
+        blocks = old.command("export", "-").stdout
         file.write_bytes(start + reader.read())
     backup.join()
+    assert '"kind":"carry"' in blocks
     new.json("restore", file)
     assert kept(new, "scans") == sent

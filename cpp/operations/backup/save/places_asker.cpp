@@ -83,9 +83,10 @@ std::optional<kv::PlacesAnswer> PlacesAsker::note_answer(Node& node,
   auto answer = outcome.ok() ? kv::PlacesAnswer::decode(outcome.value.view()) : outcome.error();
   if (answer && answer->count == 0) answer = Error{ErrorCode::io, "its answer is empty"};
   node.failures = answer ? 0 : node.failures + 1;
-  node.has_helped = answer && !answer->note.empty();
+  // The signature of a node that does not vote does not help.
+  node.has_helped = answer && !ledger::signers_of(answer->note, source_.keys()).empty();
   node.silence.reset();
-  if (!node.has_helped) {
+  if (!answer || answer->note.empty()) {
     problem_ = concat(source_.name_of(node.endpoint), ": ",
                       answer ? printable(answer->problem, 1000) : answer.error().message);
   }
