@@ -9,15 +9,15 @@ namespace {
 using IsWanted = std::function<bool(Revision, const MessageList::Message&)>;
 
 std::string compare_bytes(const MessageList& messages, const kv::MessagePage& page,
-                          const IsWanted& is_wanted) {
+                          const IsWanted& is_wanted, bool has_values = true) {
   Revision before;
   for (const kv::PagedMessage& given : page.messages) {
     const std::string what = "gives message " + std::to_string(given.number.value());
     const auto found = messages.all().find(given.number.value());
     if (found == messages.all().end()) return what + ", which was never published";
     const MessageList::Message& message = found->second;
-    if (given.topic != kv::topic_of(message.list) || given.value != message.value ||
-        given.is_large != message.is_large) {
+    if (given.topic != kv::topic_of(message.list) ||
+        given.value != (has_values ? message.value : "") || given.is_large != message.is_large) {
       return what + " with another topic or other bytes";
     }
     if (given.number <= std::exchange(before, given.number)) return what + " out of order";
@@ -40,7 +40,9 @@ std::string compare_messages(const MessageList& messages, const kv::MessageQuery
            number <= page->through &&
            (query.only.empty() || std::ranges::any_of(query.only, has_it));
   };
-  if (std::string wrong = compare_bytes(messages, *page, is_wanted); !wrong.empty()) return wrong;
+  if (std::string wrong = compare_bytes(messages, *page, is_wanted, !query.without_values);
+      !wrong.empty())
+    return wrong;
   if (query.count_max == 0) return {};
 
   const bool reads_kept = query.after < query.kept_through;

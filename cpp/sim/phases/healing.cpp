@@ -71,12 +71,17 @@ void Simulation::Healing::run() {
 void Simulation::Healing::await_prune(Height first) {
   const auto mark = [this] { return world_.checkpoints().prune_mark(world_.history().height()); };
   const Height before = world_.history().height();
-  run_.wait_for("long after a prune was sent", kHealingTicks * world_.upkeep_tick(),
+  const Height wanted = std::min(first, before);
+  run_.wait_for("long after a prune was begun", kHealingTicks * world_.upkeep_tick(),
                 [&](auto* why) {
-                  if (mark().asked_at > before && mark().first >= std::min(first, before))
-                    return true;
-                  run_.operator_.prune(world_, first);
-                  *why = "it is not decided";
+                  if (mark().asked_at > before && mark().first >= wanted) return true;
+                  if (world_.history().messages().pin().value_or(wanted) < wanted) {
+                    world_.ask_to_free(world_.nodes().back(), wanted);
+                    *why = "the old messages are not carried";
+                  } else {
+                    run_.operator_.prune(world_, first);
+                    *why = "it is not decided";
+                  }
                   return false;
                 });
   if (run_.failed()) return;

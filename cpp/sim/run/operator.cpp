@@ -8,7 +8,11 @@ Duration Operator::wake(World& world) {
   constexpr std::uint64_t kKeys = 4;
   if (prng_.chance(work_.audits_permille, 1000)) audit(world);
   if (prng_.chance(work_.prunes_permille, 1000)) {
-    prune(world, Height(prng_.between(1, world.history().height().value() + 2)));
+    // It does not wait for the pin to rise, so a prune often meets it.
+    const Height first(prng_.between(1, world.history().height().value() + 2));
+    if (world.history().messages().pin())
+      world.ask_to_free(world.nodes()[prng_.below(world.nodes().size())], first);
+    prune(world, first);
   } else {
     const std::string key = std::string(kSecretsPrefix) + std::to_string(prng_.below(kKeys));
     const std::string value = secret_value(++secrets_);

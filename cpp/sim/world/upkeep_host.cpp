@@ -36,6 +36,7 @@ bool World::UpkeepHost::tick_if_due() {
 
   auto situation = upkeep::Situation::of(*node_.replica, now(), world_.wall(node_));
   if (world_.options_.disk.compressed_piece_bytes == 0) situation.may_compress = false;
+  if (now() < asked_until_) situation.asked_first = asked_first_;
   marked_ = situation.mark.first;
   // A node that is short of room may follow a prune that it has not applied, once that is decided.
   if (situation.is_disk_full || free_bytes() < 2 * situation.data_bytes) {
@@ -67,6 +68,12 @@ void World::UpkeepHost::verify() {
   node_.disk.upkeep().verify([this](const Result<storage::VerifyReport>& report) {
     if (report) world_.note_task(node_, "verify", "has verified its files up to", report->height);
   });
+}
+
+void World::UpkeepHost::ask_to_free(Height first) {
+  constexpr int kTicksAsked = 5;
+  asked_first_ = first;
+  asked_until_ = now() + kTicksAsked * world_.upkeep_tick();
 }
 
 // --- checks --------------------------------------------------------------------------------------

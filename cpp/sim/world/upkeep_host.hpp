@@ -21,6 +21,7 @@ class World::UpkeepHost final : public upkeep::Host {
   void receive(NodeId from, const paxos::UpkeepMessage& message);
   void write_snapshot(const engine::StateCopy& copy);
   void verify();
+  void ask_to_free(Height first);
   // Checks what the upkeep has done since the last call.
   void check();
 
@@ -55,6 +56,8 @@ class World::UpkeepHost final : public upkeep::Host {
   std::optional<engine::StateCopy> waiting_snapshot_;  // for room on the disk
   upkeep::Status status_;
   Instant next_tick_;
+  Height asked_first_;
+  Instant asked_until_;
   std::uint64_t ticks_ = 0;
 
   // What check() compares with.

@@ -235,6 +235,9 @@ class World {
   Result<void> read_history(NodeId node, Height first, bool with_previous);
 
   // --- the blocks of kept messages (world_messages.cpp)
+  // As `paxledger prune` does first: for a few ticks, the node asks the leader to drop or carry the
+  // messages below this block.
+  void ask_to_free(NodeId node, Height first);
   // Tells whether some kept message is in the files of no other node.
   [[nodiscard]] bool has_last_copy_of_message(NodeId node) const;
   // Reads those blocks, and compares them. Precondition: the node runs. Errors: its refusal.

@@ -35,6 +35,10 @@ void World::check_readiness(const Node& n) {
   }
 }
 
+void World::ask_to_free(NodeId id, Height first) {
+  if (running(id)) node(id).host->ask_to_free(first);
+}
+
 bool World::has_last_copy_of_message(NodeId id) const {
   const std::set<Height>& needed = history().messages().blocks();
   // Until a snapshot covers a block, the replicas keep it.
