@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import random
 
-from .cluster import MACHINES, Cluster
+from .cluster import Cluster
 from .model import Facts
 from .shell import Failure, Shell
 
@@ -56,19 +56,23 @@ class Backlog:
     def check(self, facts: Facts) -> None:
         """Each node alone has every unfinished message, with its bytes and its first number."""
         finished = min(facts.read.get(reader, 0) for reader in READERS)
-        for machine in (None,) if self._cluster.old else MACHINES:
-            self._expect("later", machine, [], facts.waiting)
-            self._expect("large", machine, [], facts.large)
-            self._expect("backlog", machine, facts.backlog[:finished], facts.backlog[finished:])
+        options = [""]
+        if not self._cluster.old:
+            options = [
+                f"--endpoint {each['endpoint']}" for each in self._cluster.reports().values()
+            ]
+        for option in options:
+            self._expect(f"later {option}", [], facts.waiting)
+            self._expect(f"large {option}", [], facts.large)
+            self._expect(f"backlog {option}", facts.backlog[:finished], facts.backlog[finished:])
 
-    def _expect(self, topic: str, machine: str | None, may: list[str], must: list[str]) -> None:
+    def _expect(self, arguments: str, may: list[str], must: list[str]) -> None:
         if not must:
             return
-        option = f" --node {self._cluster.nodes[machine]}" if machine else ""
-        found = self._names_in(self._shell.read(f"kept_messages {topic}{option}"))
+        found = self._names_in(self._shell.read(f"kept_messages {arguments}"))
         extra = found[: -len(must)]
         if found[-len(must) :] != must or not set(extra) <= set(may):
-            raise Failure(f"{machine or 'the cluster'} has {found} in {topic}, and not {must}")
+            raise Failure(f"{arguments} has {found}, and not {must}")
 
     def _names_in(self, output: str) -> list[str]:
         names = []

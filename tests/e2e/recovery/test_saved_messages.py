@@ -1,4 +1,4 @@
-"""Kept messages outlast a backup, a restore and a recovery, or the command names what is missing."""
+"""Kept messages outlast a backup, a restore and a recovery, or the command names the missing."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The step in which a queue uses up its budget and keys reach the data limit, while its jobs fail."""
+"""The step in which a queue with failing jobs uses up its budget, and keys reach their limit."""
 
 from __future__ import annotations
 
