@@ -368,9 +368,10 @@ def test_after_a_restore_a_subscriber_continues_and_a_request_still_gets_its_rep
     read = f"paxledger subscribe t --timeout {scaled(1)}s"
     assert lines(one, f"{read} --subscriber s --limit 2") == ["2", "3"]
     shell(one.root, f"{read} --since 0", REFUSED)
-    assert lines(one, f"{read} --since all --limit 3") == ["1", "2", "3"]
+    # A plain backup leaves out the message that was finished.
+    assert lines(one, f"{read} --since all --limit 2") == ["2", "3"]
     one.json("topic", "t", "--rewind-subscriber", "s")
-    assert lines(one, f"{read} --subscriber s --limit 3") == ["1", "2", "3"]
+    assert lines(one, f"{read} --subscriber s --limit 2") == ["2", "3"]
     waiting = start(one, "request", "r", "--reply-to", request)
     shell(one.root, "paxledger work r --group g --reply --idle 100ms -- cat")
     assert end(waiting) == (0, "x\n")
