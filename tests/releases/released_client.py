@@ -45,7 +45,7 @@ def fill_topic(topic: paxledger.Topic, retention: dict[str, Any]) -> tuple[objec
     done.ack()
     dead.reject("no")
     retried.release(delay=HOUR)
-    returned.release()
+    returned.release(error="later")
     say({"topic": topic.name, "numbers": numbers})
     return member, held
 

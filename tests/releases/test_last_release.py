@@ -157,4 +157,9 @@ def test_the_released_command_line_works_with_a_new_cluster(make_cluster, old):
     ):  # fmt: skip
         done = old_command(old, cluster, *command.split())
         assert done.returncode == 0, done
-    assert old_command(old, cluster, "backup", cluster.root / "backup").returncode == 0
+    for options in ([], ["--history"]):  # Either would lack the message.
+        assert (
+            old_command(old, cluster, "backup", cluster.root / "backup", *options).returncode != 0
+        )
+    refused = old_command(old, cluster, "backup", cluster.root / "backup")
+    assert b"upgrade this client" in refused.stderr and not (cluster.root / "backup").exists()

@@ -28,14 +28,14 @@ def test_backups_and_exports_get_the_newest_version(make_cluster, tmp_path):
     cluster.json("export", export)
     piped = cluster.command("export", "-").stdout.partition("\n")[0]
     for header in (first_line(export), piped):
-        assert json.loads(header)["paxledger_chain"] == 3
+        assert json.loads(header)["paxledger_chain"] == 4
     cluster.json("backup", backup, "--history")
-    assert first_line(backup) == b"paxledger/history/2"
+    assert first_line(backup) == b"paxledger/history/3"
 
     backup.write_bytes(file_of(records(backup), b"paxledger/history/1\n"))
     cluster.json("put", "k", "second")
     cluster.json("backup", backup, "--history")
-    assert first_line(backup) == b"paxledger/history/2"
+    assert first_line(backup) == b"paxledger/history/3"
     changes = cluster.json("history", "k", "--backup", backup)["changes"]
     assert [each["value"] for each in changes] == ["second", "first"]
 

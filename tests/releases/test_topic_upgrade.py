@@ -11,7 +11,7 @@ import zmq
 
 import paxledger
 from cluster import COMMAND, DAEMON, Server
-from load import Load, check_kept
+from load import Load
 from paxledger import audit
 from released_client import BULK, HOUR, RETENTIONS, STATES
 from rolling import old_command, released_programs, wait_newest_version
@@ -144,18 +144,21 @@ def test_topics_are_converted_under_load_and_across_crashes(make_cluster, old, r
         assert "The topics are being converted" in cluster.command("upgrade", "--now").stdout
         leader = cluster.leader()
         leader.kill()
-        cluster.leader(cluster.others(leader))
-        assert "converting" in map(stage_of, cluster.others(leader))
+        successor = cluster.leader(cluster.others(leader))
+        keys = successor.status()["keys"]
+        successor.wait_status("it converts further", lambda now: now["keys"] < keys - 6000)
+        assert stage_of(successor) == "converting"
         cluster.kill(cluster.others(leader))
         cluster.start()
         wait_until("all are converted", lambda: not any(map(stage_of, cluster.nodes)), 120)
         publisher.wait_progress()
         load.wait_progress()
-    check_kept(cluster, load.promise)
     acknowledged = publisher.finish()
 
     with client_of(cluster) as db:
-        assert not [key for key in db.keys() if "#topic/message/" in key]
+        stored = {item.key.encode(): item.value.encode() for item in db.scan()}
+        assert load.promise.values.items() <= stored.items()
+        assert not [key for key in stored if b"#topic/message/" in key]
         assert [each["topic"] for each in filled] == list(RETENTIONS)
         for each in filled:
             check_states(db.topic(each["topic"]), each["numbers"])

@@ -59,12 +59,12 @@ def test_a_newer_directory(folder, capsys):
 
 
 @pytest.mark.quick
-def test_exports_have_version_3_and_trust_files_stay_readable_for_older_programs(folder, capsys):
+def test_exports_have_version_4_and_trust_files_stay_readable_for_older_programs(folder, capsys):
     data = sample(folder, "a7a69db/clean")
     folder.json("up")
     folder.json("export", "export")
     assert folder.json("verify", "export")["ok"]
-    replace(folder.path / "export", b'{"paxledger_chain":3,', b'{"paxledger_chain":4,')
+    replace(folder.path / "export", b'{"paxledger_chain":4,', b'{"paxledger_chain":5,')
     check_refused(folder, USAGE, "verify", "export")
 
     folder.json("get", "counter", "--verify")
@@ -106,7 +106,7 @@ def test_a_newer_receipt_and_backup(folder, capsys):
     replace(file, b"receipt/1\n", b"receipt/4\n")
     check_refused(folder, USAGE, "verify", file, "--keys", keys)
     check_not_audited(capsys, file, "--keys", keys)
-    file.write_bytes(b"paxledger/backup/2\nwhatever comes then")
+    file.write_bytes(b"paxledger/backup/3\nwhatever comes then")
     check_not_audited(capsys, file, "--keys", keys)
     subprocess.run(["zstd", "-q", file, "-o", folder.path / "backup"], check=True)
     check_refused(folder, USAGE, "verify", "backup")

@@ -122,8 +122,7 @@ void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
       link.queue.pop_front();
       divert(id, *wanted, now);
     } else {
-      if (auto* const watch = std::get_if<wire::WatchRequest>(&request->body))
-        watch->knows_runs = !link.needs_old_watches;
+      if (bool* const knows_runs = knows_runs_of(*request)) *knows_runs = !link.needs_old_forms;
       if (!link.send(id, *request, packet, now)) break;
       link.queue.pop_front();
       if (request->attempts > 0) ++counters_.retries;
@@ -264,7 +263,7 @@ void Dispatcher::take_value(std::size_t endpoint, std::uint64_t id, wire::ValueR
     case Kind::refusal:
       return refused(id, reply.code, now);
     case Kind::other_form:
-      links_[endpoint].needs_old_watches = reply.reason == Reason::node_too_old;
+      links_[endpoint].needs_old_forms = reply.reason == Reason::node_too_old;
       request.next_endpoint = endpoint;
       [[fallthrough]];
     case Kind::inability:

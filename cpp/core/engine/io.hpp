@@ -54,6 +54,7 @@ struct Prove {
   std::string prefix;  // of all keys that the user may see
   // Asks for the applied state with this node's signature alone, while the log takes no checkpoint.
   bool is_unlogged = false;
+  bool knows_runs = true;  // The client knows that the state lacks the bytes of messages.
 };
 
 // The reply is as that of a kv::Transaction, with the revision of the state that was read.

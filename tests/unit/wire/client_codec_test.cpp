@@ -58,7 +58,7 @@ TEST(ClientRequests, HaveTheDocumentedForm) {
           ProveRequest{15, 505, bytes("a"), bytes("b"), Height(2), Height(3)},
           ChainRequest{13, Height(5), 4096, 503}, AdminRequest{14, 504, "status", "{}"}})),
       "[2,77,[[1,10,500,'c'],[2,11,501,1,'k'],[3,12,502,0,'p','q',9,3],"
-      "[6,15,505,'a','b',2,3],[4,13,503,5,4096],[5,14,504,\"status\",\"{}\"]]]");
+      "[19,15,505,'a','b',2,3],[4,13,503,5,4096],[5,14,504,\"status\",\"{}\"]]]");
 }
 
 TEST(ClientReplies, HaveTheDocumentedForm) {

@@ -67,7 +67,7 @@ void Link::hang_up() {
 }
 
 void Link::forget_connection() {
-  needs_old_watches = false;
+  needs_old_forms = false;
   other_cluster.clear();
   queue.clear();
   cluster = ClusterCheck();

@@ -77,7 +77,7 @@ class Link {
   std::string address;              // as in Options::endpoints
   NodeId node;                      // the node that has last answered here
   std::string other_cluster;        // if not empty, says that the node is not of Options::cluster
-  bool needs_old_watches = false;   // On this connection, the node lacks `knows_runs`.
+  bool needs_old_forms = false;     // On this connection, the node lacks `knows_runs`.
   std::deque<std::uint64_t> queue;  // may hold ids of requests that have moved on
   Backlog backlog;
   ClusterCheck cluster;

@@ -60,10 +60,10 @@ bool lacks_history(const wire::ValueReply& reply, const Request& request) {
 }
 
 // A node of 0.6.0 lacks the new form. A newer one takes the old form for that of an old client.
-bool needs_other_form(const wire::ValueReply& reply, const Request& request) {
-  const auto* const watch = std::get_if<wire::WatchRequest>(&request.body);
-  return watch != nullptr &&
-         reply.reason == (watch->knows_runs ? Reason::node_too_old : Reason::client_too_old);
+bool needs_other_form(const wire::ValueReply& reply, Request& request) {
+  const bool* const knows_runs = knows_runs_of(request);
+  return knows_runs != nullptr &&
+         reply.reason == (*knows_runs ? Reason::node_too_old : Reason::client_too_old);
 }
 
 bool is_inability(const wire::ValueReply& reply, const Request& request) {
@@ -126,6 +126,12 @@ ReplyMeaning interpret_error(wire::ValueReply& reply, Request& request, std::siz
 }
 
 }  // namespace
+
+bool* knows_runs_of(Request& request) {
+  if (auto* const watch = std::get_if<wire::WatchRequest>(&request.body)) return &watch->knows_runs;
+  auto* const prove = std::get_if<wire::ProveRequest>(&request.body);
+  return prove == nullptr ? nullptr : &prove->knows_runs;
+}
 
 ReplyMeaning interpret_reply(wire::ValueReply& reply, Request& request, std::size_t endpoint,
                              const Link& link) {

@@ -26,7 +26,7 @@ struct ReplyMeaning {
     failure,          // The request ends with `error`.
     refusal,          // The request must be tried again.
     inability,        // The node cannot serve the request, but another one may.
-    other_form,       // The node needs the other form of a watch (WatchRequest::knows_runs).
+    other_form,       // The node needs the other value of knows_runs_of().
     expired_session,  // The node does not know the request's session.
   };
 
@@ -34,6 +34,9 @@ struct ReplyMeaning {
   Error error;        // for `failure`
   std::string cause;  // for `end`, as in Outcome
 };
+
+// Returns the field that chooses between the two forms of a watch or a proof; null for other kinds.
+[[nodiscard]] bool* knows_runs_of(Request& request);
 
 // Notes the reply in the request, and may complete the reply's reason and message.
 [[nodiscard]] ReplyMeaning interpret_reply(wire::ValueReply& reply, Request& request,

@@ -1,5 +1,6 @@
 #include "core/engine/membership/topic_gate.hpp"
 
+#include "core/kv/runs/run_list.hpp"
 #include "core/kv/topics_as_keys/conversion.hpp"
 #include "core/kv/topics_as_keys/old_uses.hpp"
 
@@ -76,6 +77,16 @@ Result<void> check_topic_use(const ClientRead& read, const kv::StateMachine& sto
   const std::string_view topic = topic_read_as_keys(read);
   if (topic.empty()) return {};
   return kv::as_keys::too_old_for(topic);
+}
+
+Result<void> check_topic_use(const Prove& prove, const kv::Tree& tree) {
+  if (prove.knows_runs) return {};
+  const kv::KeyRange runs = prove.range.intersection(kv::KeyRange::of_prefix(kv::kRunsPrefix));
+  if (runs.is_empty() || !tree.walk(runs).next()) return {};
+  return Error{ErrorCode::bad_request,
+               "since cluster version 6, the state lacks the bytes of messages, and so would this "
+               "backup; upgrade this client to Paxledger 0.7.0 or later",
+               Reason::client_too_old};
 }
 
 }  // namespace paxledger::engine

@@ -7,6 +7,8 @@
 //  key. T3. A request that only works while messages are keys gets Reason::client_too_old. A read
 //  is
 //      checked against the state that would answer it, because the version may rise while it waits.
+//  T4. A client of 0.6.0 gets no proof of the runs. Its backup would succeed, and lack all
+//  messages.
 #pragma once
 
 #include "core/engine/io.hpp"
@@ -19,5 +21,7 @@ namespace paxledger::engine {
 [[nodiscard]] Result<void> check_topic_use(const kv::Command& command,
                                            const kv::StateMachine& store);
 [[nodiscard]] Result<void> check_topic_use(const ClientRead& read, const kv::StateMachine& store);
+// T4. `tree` is the state that would be proven. Errors: bad_request.
+[[nodiscard]] Result<void> check_topic_use(const Prove& prove, const kv::Tree& tree);
 
 }  // namespace paxledger::engine

@@ -172,6 +172,11 @@ void Answers::answer_waiting_proofs(const Step& step) {
 
 void Answers::answer_proof(const ClientRead& read, const StateCopy& state, const Step& step) {
   const auto& prove = std::get<Prove>(read.what);
+  if (const auto allowed = check_topic_use(prove, state.tree); !allowed) {
+    const Error& error = allowed.error();
+    return step.reply(read.request, kv::CommandResult{.code = error.code, .reason = error.reason},
+                      error.message);
+  }
   expects_proofs_until_ = step.now + 25 * step.settings.timing.election_timeout;
   // A proof shows the keys closest to its range. They have the prefix if any key has.
   kv::Tree::Cursor cursor = state.tree.seek(prove.prefix);

@@ -35,6 +35,9 @@ inline bool is_extended(const ChainReply& m) {
 inline Form form_of(const auto& message) {
   return is_extended(message) ? Form::extended : Form::basic;
 }
+inline Form form_of(const ProveRequest& m) {
+  return m.knows_runs ? Form::with_runs : Form::basic;
+}
 inline Form form_of(const WatchRequest& m) {
   if (m.knows_runs) return Form::with_runs;
   return m.is_turn ? Form::extended : Form::basic;
@@ -75,6 +78,7 @@ struct OutcomesField {
 };
 
 inline constexpr auto kChainFields = [](auto& m, auto f) { f(m.first, m.bytes_max); };
+inline constexpr auto kProveFields = [](auto& m, auto f) { f(m.from, m.to, m.known, m.at); };
 inline constexpr auto kWatchFields = [](auto& m, auto f) {
   f(m.query.range.from, m.query.range.to, m.query.from, m.query.previous, m.wait_ms);
 };
@@ -97,7 +101,8 @@ inline constexpr auto kRequestTable = table_of(
       f(m.query.topic, m.query.is_prefix, m.query.of_parts, m.query.after, m.query.kept_through,
         m.query.only, m.query.count_max, m.query.without_values, m.wait_ms);
     }),
-    row<RequestKind::prove, ProveRequest>([](auto& m, auto f) { f(m.from, m.to, m.known, m.at); }),
+    row<RequestKind::prove_with_runs, ProveRequest, Form::with_runs>(kProveFields),
+    row<RequestKind::prove, ProveRequest>(kProveFields),
     row<RequestKind::chain, ChainRequest>(kChainFields),
     row<RequestKind::chain_with_outcomes, ChainRequest, Form::extended>(kChainFields),
     row<RequestKind::history, HistoryRequest>([](auto& m, auto f) {

@@ -24,6 +24,7 @@ enum class RequestKind : std::uint8_t {
   messages = 16,
   detailed_topics = 17,
   watch_with_runs = 18,
+  prove_with_runs = 19,
 };
 enum class ReplyKind : std::uint8_t {
   value = 1,

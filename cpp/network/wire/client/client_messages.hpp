@@ -49,9 +49,10 @@ struct ProveRequest {
   std::uint64_t id = 0;
   std::uint32_t budget_ms = 0;
   SharedBytes from;
-  SharedBytes to;  // empty: no end
-  Height known;    // of the checkpoint that the client remembers, or 0
-  Height at;       // as of a scan
+  SharedBytes to;          // empty: no end
+  Height known;            // of the checkpoint that the client remembers, or 0
+  Height at;               // as of a scan
+  bool knows_runs = true;  // as in WatchRequest
 };
 // Reads encoded blocks (core/ledger/block.hpp) from the node's disk.
 struct ChainRequest {

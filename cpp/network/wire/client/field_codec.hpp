@@ -127,6 +127,7 @@ class FieldReader {
 
   // complete() sets and checks what the fields alone do not say.
   void complete(auto& /*message*/, Form /*form*/) {}
+  void complete(ProveRequest& m, Form form) { m.knows_runs = form == Form::with_runs; }
   void complete(WatchRequest& m, Form form) {
     m.knows_runs = form == Form::with_runs;
     if (form == Form::extended) m.is_turn = true;

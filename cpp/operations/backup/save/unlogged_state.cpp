@@ -19,9 +19,10 @@ std::future<client::Outcome> ask_unlogged(client::Client& client, const client::
                                           const kv::KeyRange& range, Height known, Height at,
                                           bool is_local = true) {
   // No value in this JSON needs escaping.
-  const std::string argument = concat(R"({"from":")", to_hex(range.from), R"(","to":")",
-                                      to_hex(range.to), R"(","known":)", known.value(), R"(,"at":)",
-                                      at.value(), R"(,"local":)", is_local ? "true" : "false", "}");
+  const std::string argument =
+      concat(R"({"from":")", to_hex(range.from), R"(","to":")", to_hex(range.to), R"(","known":)",
+             known.value(), R"(,"at":)", at.value(), R"(,"local":)", is_local ? "true" : "false",
+             R"(,"runs":true})");
   return client.admin("prove", argument, call);
 }
 

@@ -155,7 +155,8 @@ void ClientService::take(const Call& call, wire::ProveRequest& request) {
   engine::Prove prove{.range = {std::string(request.from.view()), std::string(request.to.view())},
                       .known = request.known,
                       .at = request.at,
-                      .bytes_max = kScanBytesMax};
+                      .bytes_max = kScanBytesMax,
+                      .knows_runs = request.knows_runs};
   // The neighbours of signers and receipts are not keys of users.
   if (configuration_->has_keys() && !kv::is_system_key(prove.range.from)) {
     // admit() has checked that the user has not expired.

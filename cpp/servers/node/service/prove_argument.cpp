@@ -49,7 +49,8 @@ Result<ProveArgument> parse_prove_argument(std::string_view json) {
   engine::Prove prove{.range = std::move(range),
                       .known = Height(request["known"].get<std::uint64_t>()),
                       .at = Height(request["at"].get<std::uint64_t>()),
-                      .is_unlogged = true};
+                      .is_unlogged = true,
+                      .knows_runs = request["runs"] == true};
   const auto& local = request["local"];
   return ProveArgument{std::move(prove), local.is_boolean() && local.get<bool>()};
 }
