@@ -67,7 +67,8 @@ def check_outcomes(folder: Folder, expected: list[Object]) -> None:
 def check_leases(folder: Folder, expected: list[Object]) -> None:
     of_topics = [each["lease"] for each in expected if own_keys(each["keys"]) != each["keys"]]
     listed = folder.json("lease", "list", "--full")["leases"]
-    found = [each for each in listed if each["lease"] not in of_topics]
+    found = [each for each in listed if own_keys(each["keys"]) == each["keys"]]
+    found = [each for each in found if each["lease"] not in of_topics]
     check_includes(found, [each for each in expected if each["lease"] not in of_topics], "leases")
     assert all(lease["ttl_ms"] - lease["left_ms"] < HOUR_MS for lease in found)
     shared = folder.json("get", "user/service/1")["lease"]

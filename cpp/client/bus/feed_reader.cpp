@@ -71,7 +71,7 @@ Async<Result<void>> FeedReader::begin_with_kept() {
   const kv::MessageQuery query = next_query();
   CO_ASSIGN_OR_RETURN(kept, co_await look_ahead(calls_, query, call_));
   place_ = kept.first == Revision(0) ? kept.through : kv::number_before(kept.first);
-  kept_through_ = query_.is_prefix ? kept.present : kept.dropped_through;
+  kept_through_ = query_.is_prefix ? kept.present : kept.gone_through;
   excused_ = kept.present;
   co_return Result<void>();
 }

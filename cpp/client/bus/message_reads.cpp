@@ -210,8 +210,13 @@ Async<Result<MessagesAhead>> look_ahead(AsyncCalls calls, kv::MessageQuery query
   CO_ASSIGN_OR_RETURN(found, co_await request_page(calls, query, no_wait, call));
   const kv::MessagePage& page = found.loaded.page;
   const kv::PagedMessage first = page.messages.empty() ? kv::PagedMessage() : page.messages.front();
-  co_return MessagesAhead{first.number,         first.time_ms, page.through,
-                          page.dropped_through, page.later,    found.present};
+  co_return MessagesAhead{first.number,
+                          first.time_ms,
+                          page.through,
+                          page.dropped_through,
+                          page.later,
+                          found.present,
+                          std::max(page.dropped_through, page.began)};
 }
 
 Async<Result<MessagesAhead>> look_at_kept(AsyncCalls calls, std::string topic, Revision place,

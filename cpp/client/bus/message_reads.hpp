@@ -40,6 +40,9 @@ struct MessagesAhead {
   Revision dropped_through;
   std::uint64_t kept = 0;
   Revision present;  // the newest revision
+  // No higher message is gone. It exceeds `dropped_through` after a conversion, because the form
+  // with keys has no record of a purge.
+  Revision gone_through;
 };
 // Finds the first message of the query, without its bytes. For kept messages it needs no disk.
 Async<Result<MessagesAhead>> look_ahead(AsyncCalls calls, kv::MessageQuery query, CallOptions call);

@@ -6,13 +6,14 @@
 namespace paxledger::kv {
 namespace {
 
-constexpr std::size_t kPageHeadFields = 3;
+constexpr std::size_t kPageHeadFields = 4;
 constexpr std::size_t kPageHeadBytesMax = 10 * kPageHeadFields;
 
 void append_page_head(std::string& out, const MessagePage& head) {
   append_varint(out, head.through.value());
   append_varint(out, head.dropped_through.value());
   append_varint(out, head.later);
+  append_varint(out, head.began.value());
 }
 
 }  // namespace
@@ -74,7 +75,8 @@ bool has_messages(std::string_view page) {
 
 Result<MessagePage> decode_message_page(std::string_view bytes) {
   ByteReader in(bytes);
-  MessagePage page{Revision(in.varint()), Revision(in.varint()), in.varint()};
+  MessagePage page{Revision(in.varint()), Revision(in.varint()), in.varint(),
+                   Revision(in.varint())};
   while (!in.empty()) {
     const std::string_view topic = in.varint_sized();
     const Revision first(in.varint());

@@ -1,6 +1,6 @@
 // What a reader of messages asks a node for, and what it gets.
 //
-//   page := through:var dropped_through:var later:var group*
+//   page := through:var dropped_through:var later:var began:var group*
 //   group := topic:varstr first:var size:var time_ms:var { value:varstr }*
 //
 // A group has messages with consecutive numbers. `size` is twice their count, plus 1 for a large
@@ -51,9 +51,10 @@ struct MessagePage {
   // The page has all wanted messages up to here. It is never within a command, unless it is the
   // number of a message.
   Revision through;
-  // Both are 0 for a prefix.
+  // The next three are 0 for a prefix.
   Revision dropped_through;  // as in RunSummary
   std::uint64_t later = 0;   // kept messages after `after`; counted only if `count_max` is 0 or 1
+  Revision began;            // as in RunSummary
   std::vector<PagedMessage> messages;  // by rising numbers
 };
 

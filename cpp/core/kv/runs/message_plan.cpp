@@ -98,7 +98,9 @@ MessagePlan::MessagePlan(MessageQuery its_query, const StateMachine& store)
   if (query.count_max == 0) end_at(query.after);
   if (query.is_prefix) return;
   const std::string list = list_of(query);
-  head.dropped_through = RunList(store.tree(), list).summary().dropped_through;
+  const RunSummary summary = RunList(store.tree(), list).summary();
+  head.dropped_through = summary.dropped_through;
+  head.began = summary.began;
   if (query.count_max <= 1) head.later = store.runs().count_after(store.tree(), list, query.after);
 }
 
