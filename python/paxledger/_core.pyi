@@ -102,8 +102,8 @@ class Reason(enum.IntEnum):
     """
 
     data_limit = 64
-    gap = 67
     message_limit = 68
+    gap = 67
     lock_lost = 130
     conflict = 131
     history_changed = 133

@@ -396,3 +396,25 @@ def test_subscribers_and_replies_work_at_the_data_limit(make_cluster, start):
     answer = cluster.command("request", "r", "--reply-to", large, "-o", "json")
     assert len(json.loads(answer.stdout)["value"]) == 1_000_000
     assert (cluster.root / "runs").read_text() == "ran\n" * 2
+
+
+def test_lines_and_standard_input_may_be_large_messages(one):
+    large = "head -c 3000000 /dev/zero | tr '\\0' x"
+    shell(one.root, f"(seq 9000; {large}; echo; echo last) | paxledger publish t --lines")
+    shell(one.root, f"{large} | paxledger publish t -")
+    expected = [*map(str, range(1, 9001)), "x" * 3_000_000, "last", "x" * 3_000_000]
+    assert lines(one, "paxledger subscribe t --limit 9003") == expected
+    said = shell(one.root, f"{large} | paxledger publish t - --delay 1s", REFUSED).stderr
+    assert "without a delay" in said
+
+
+def test_a_count_asks_before_it_deletes_jobs_and_the_default_comes_back(one):
+    shell(one.root, "paxledger topic t --add-group g && seq 100 | paxledger publish t --lines")
+    with paxledger.Client(one.config) as db, db.topic("t").subscribe("g") as member:
+        member.ack(member.fetch(20, timeout=scaled(20))[:5])  # It holds the other 15 as a range.
+        assert "deletes 85 messages" in one.command("topic", "t", "--keep", 10, "-o", "json").stdout
+    assert one.json("topic", "t")["is_default"]
+    limited = one.json("topic", "t", "--keep", 10, "--yes")
+    assert (limited["is_default"], limited["messages"], limited["lost"]) == (False, 10, 85)
+    said = one.command("topic", "t", "--keep-default").stdout
+    assert "(the default)" in said and "has deleted 85 messages" in said

@@ -88,7 +88,7 @@ def test_many_senders_of_the_largest_message_take_turns(own_bus, make_cluster):
     for sender in senders:
         sender.send(largest, copy=False)
     numbers = [int(sender.recv()) for sender in senders]
-    assert len(set(numbers)) == 6 and not front.status()["entries"][0]["refused_peers"]
+    assert len(set(numbers)) == 6 and not front.status()["entries"][0]["last_refusal"]
     front.assert_peak_memory_below(450)
 
 

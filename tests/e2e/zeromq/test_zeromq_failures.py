@@ -183,7 +183,7 @@ def test_a_front_that_starts_at_the_data_limit_serves_its_workers(own_bus, make_
     subscriber = own_bus.subscribe(front)
     own_bus.connect(zmq.PUSH, front.address).send(b"it waits for room")
     receive(own_bus.connect(zmq.PULL, front.addresses[1]), count)
-    cluster.json("delete", "--prefix", "filler/", "--yes")
+    cluster.json("delete", "--prefix", "filler/")
     assert subscriber.recv() == b"it waits for room"
 
 

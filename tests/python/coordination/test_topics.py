@@ -142,7 +142,6 @@ def test_a_message_that_cannot_be_decoded_can_be_acknowledged(db, topic):
 
 
 def test_a_transaction_acknowledges_only_a_message_of_a_group(db, topic):
-    db.put("t#topic/message/0", "not a message")
     topic.publish(1)
     message = topic.subscribe().next(SOON)
     with pytest.raises(paxledger.BadRequest, match="subscribe with group="):
