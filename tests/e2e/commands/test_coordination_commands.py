@@ -253,10 +253,10 @@ def test_publish_subscribe_and_topic(one, start):
     assert end(member, signal.SIGINT) == (0, "")
     assert leases(one) == []
 
-    assert lines(one, "paxledger topic t --keep 1")[0] == "1 message; keeps the newest 1"
+    assert lines(one, "paxledger topic t --keep 1")[0].startswith("1 message; keeps the newest 1;")
     assert lines(one, "paxledger subscribe t --limit 1") == ["d"]
     assert one.json("topic", "t", "--keep-for", "1h")["keep_for_ms"] == 3_600_000
-    assert lines(one, "paxledger topic t --keep-all")[0] == "1 message; keeps all"
+    assert lines(one, "paxledger topic t --keep-all")[0].startswith("1 message; keeps all; takes ")
 
 
 JOB = """read -r job
