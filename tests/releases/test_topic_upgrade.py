@@ -279,3 +279,25 @@ def test_an_old_front_stores_what_it_gets_across_the_upgrade(make_cluster, old):
             reader.close(linger=0)
             sender.close(linger=0)
             front.kill()
+
+
+def test_a_new_front_buffers_until_version_6_and_ends_the_old_count(make_cluster, old):
+    cluster = released_cluster(make_cluster, old)
+    for name in "scans", "unserved":
+        assert old_command(old, cluster, "topic", name, "--keep", "1000").returncode == 0
+    address = f"tcp://127.0.0.1:{cluster.take_port()}"
+    front = Server("front", cluster.root / "front.log")
+    front.launch([str(COMMAND), "zeromq", "-f", str(cluster.config), "scans", "--bind", address])
+    with zmq.Context() as context, context.socket(zmq.REQ) as sender, client_of(cluster) as db:
+        sender.linger, sender.rcvtimeo = 0, int(scaled(120) * 1000)
+        try:
+            sender.connect(address)
+            sender.send(b"early")
+            wait_until("it listens", lambda: "serving" in front.log_file.read_text())
+            upgrade_nodes(cluster)
+            assert sender.recv().isdigit()
+        finally:
+            front.kill()
+        topics = db.topics()
+        assert topics["scans"].is_default and db.get("scans#topic/transient")
+        assert topics["unserved"].retention["count"] == 1000
