@@ -1,6 +1,8 @@
 """Kept messages are only in blocks, and survive what keys survive, with real processes."""
 
 import os
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import paxledger
 from chain_files import flip, frames, plain_bytes
@@ -131,6 +133,29 @@ def test_lost_messages_are_named_and_a_purge_gets_past_them(make_cluster):
     wait_state(node, "complete")
     cluster.json("prune", "--before", "now", "--yes")
     wait_until("nothing needs attention", lambda: "history_lost" not in problems(cluster))
+
+
+def test_a_worker_waits_at_a_lost_message_and_uses_up_no_attempt(make_cluster, caplog):
+    cluster = make_cluster(1, settings=SMALL).start()
+    values = publish_backlog(cluster, 20)
+    cluster.stop()
+    damage(cluster.node(1), values[1])
+    cluster.start()
+    done, stop = [], threading.Event()
+    with paxledger.Client(cluster.config) as db, ThreadPoolExecutor(1) as pool:
+        jobs = db.topic("jobs")
+        worker = pool.submit(jobs.work, done.append, "workers", max_attempts=1, stop=stop)
+        try:
+            wait_until("it warns", lambda: "its next messages cannot be read" in caplog.text, 60)
+            assert [each.value for each in done] == values[:1]
+            # A purge spares the message while the worker tries to read it.
+            wait_until("it is purged", lambda: jobs.purge() >= 0 and jobs.count() == 0, 60)
+            jobs.publish("later")
+            wait_until("it continues", lambda: done[-1].value == b"later")
+        finally:
+            stop.set()
+        worker.result()
+        assert len(done) == 2 and list(jobs.dead("workers")) == []
 
 
 def test_an_old_dead_letter_holds_only_its_own_bytes(make_cluster):

@@ -195,7 +195,7 @@ def test_bad_arguments_write_nothing(db, jobs):
         (paxledger.BadRequest, "id may have 300", lambda: jobs.publish(1, id="x" * 301)),
         (paxledger.TooLarge, "at most", lambda: jobs.publish("x" * (64 << 20))),
         (TypeError, "list of messages", lambda: jobs.publish_many("text")),
-        (paxledger.CodecError, "first 0 messages", lambda: jobs.publish_many([1, object()])),
+        (paxledger.CodecError, "first 0 messages", lambda: jobs.publish_many([object()])),
         (paxledger.BadRequest, "need a group", lambda: jobs.subscribe(max_attempts=2)),
         (paxledger.BadRequest, "backoff must", lambda: jobs.subscribe("g", backoff=(5, 1))),
         (ValueError, "count", lambda: jobs.subscribe("g").fetch(0)),
@@ -253,7 +253,7 @@ def test_the_auditor_and_the_nodes_read_the_same_commands(make_cluster):
     assert {each[1] for each in commands} >= {24, 25, 26, 38, 39}
 
     def of_leader(kind, value):
-        return audit.COMMAND.pack(2, kind, 8, len(value), 1, 0, 0, 0) + b"t#topic/" + value
+        return audit.blocks.COMMAND.pack(2, kind, 8, len(value), 1, 0, 0, 0) + b"t#topic/" + value
 
     carried = bytes([5, 4, 0, 0, 1, 0, 0, 4]) + b"\1a\1b"
     commands += [of_leader(40, carried), of_leader(41, bytes(16)), of_leader(42, carried)]
