@@ -51,6 +51,7 @@ _REPEAT_WARNING_S = 60
 # A job that has met the data limit comes again after a delay. Its runner pauses for less, and then
 # tries other jobs, which may make room.
 _DELAY_WHEN_FULL_MS = 1000
+_JOIN_WAIT_S = 1.0
 _PAUSE_WHEN_FULL_S = 0.1
 _COUNTS_AS_FULL_S = 5
 _log = logging.getLogger("paxledger")
@@ -151,7 +152,7 @@ class Worker:
         if inspect.iscoroutinefunction(self._handler):
             raise TypeError("a coroutine function needs the work() or serve() of an AsyncClient")
         with SIGTERM.caught(), contextlib.closing(self):
-            run_blocking(self._client, BaseSubscription._begin(self._subscription))
+            run_blocking(self._client, self._join())
             try:
                 while self._should_continue():
                     for runner in self._missing_runners():
@@ -189,7 +190,7 @@ class Worker:
     async def run_async(self) -> None:
         """Work in tasks until it must stop. A cancellation cancels the handlers."""
         with SIGTERM.caught():
-            await run_async(self._client, BaseSubscription._begin(self._subscription))
+            await run_async(self._client, self._join())
             async with ctrl_c_put_off():
                 await self._supervise_tasks()
         if self._failure:
@@ -236,6 +237,10 @@ class Worker:
                 runner.task = None
 
     # --- both
+
+    def _join(self) -> Steps[Any]:
+        """Join the group. If that takes long, the runners wait for it, so the worker can stop."""
+        return self._subscription._fetch_from_group(self._member, 0, _JOIN_WAIT_S)
 
     def _active_runners(self) -> list[_Runner]:
         """Forget the runners that have ended, and return those within their time limit."""

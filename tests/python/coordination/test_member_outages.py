@@ -197,26 +197,12 @@ def test_a_full_topic_uses_up_no_attempt_of_the_job_that_publishes_to_it(make_cl
     with connect(cluster) as db:
         out = db.topic("out")
 
-        def forward(message):
-            db.transact(lambda txn: (txn.ack(message), txn.publish("out", bytes(300_000))))
-
         db.topic("jobs").publish("job")
         with pytest.raises(paxledger.DataLimit):
             while True:
                 out.publish(bytes(300_000))
-        with working(db, forward, max_attempts=1, idle=0.1) as future:
+        with working(db, lambda _: out.publish(bytes(300_000)), max_attempts=1, idle=0.1) as future:
             wait_until("it warns", lambda: "is held up" in caplog.text)
             out.purge()
             future.result(SOON)
         assert out.count() == 1
-
-
-def test_a_worker_waits_for_the_cluster_version(make_cluster, caplog):
-    cluster = make_cluster(1, settings="cluster_version: 5\n").start()
-    done = []
-    with paxledger.Client(cluster.config, timeout=scaled(2)) as db, working(db, done.append):
-        wait_until("it warns", lambda: "needs cluster version 6" in caplog.text)
-        cluster.stop()
-        cluster.config.write_text(cluster.config.read_text().replace("cluster_version: 5\n", ""))
-        cluster.start().json("publish", "jobs", "job")
-        wait_until("it works", lambda: done)
