@@ -478,7 +478,7 @@ groups:
       - alert: PaxledgerTopicNearBudget
         expr: |
           max by (job, topic) (2 * paxledger_topic_bytes / (paxledger_topic_bytes
-            + ignoring (topic) group_left ((paxledger_message_limit_bytes > 0) - paxledger_message_bytes))) > 0.8 < 1
+            + ignoring (topic) group_left () ((paxledger_message_limit_bytes > 0) - paxledger_message_bytes))) > 0.8 < 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -488,7 +488,7 @@ groups:
       - alert: PaxledgerTopicAtBudget
         expr: |
           max by (job, topic) (paxledger_topic_bytes
-            >= ignoring (topic) group_left ((paxledger_message_limit_bytes > 0) - paxledger_message_bytes))
+            >= ignoring (topic) group_left () ((paxledger_message_limit_bytes > 0) - paxledger_message_bytes))
         for: 1m
         labels: {severity: critical}
         annotations:
