@@ -158,7 +158,7 @@ def bounds() -> list[tuple[str, str, str, str]]:
     """Return the section, the key and the two bounds of each row in the chart's table."""
     text = (CHART / "templates/_settings.tpl").read_text()
     rows = re.findall(r'\(list "(\w+)" "(\w+)" "(\w+)" "(\w+)"\)', text)
-    assert len(rows) == 14
+    assert len(rows) == 15
     return rows
 
 
