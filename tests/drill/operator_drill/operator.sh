@@ -467,11 +467,27 @@ run_full_job() {
   ((job >= $1)) || fail "$(printf %0300d 0)"
 }
 
-# drain_full_queue FAILING OPTION…
+has_drained() {
+  (($(wc -l <drained) >= $1))
+}
+
+# await_drained JOBS: each batch of 20 gets the whole patience.
+await_drained() {
+  local count
+  for ((count = 20; count <= $1; count += 20)); do
+    eventually has_drained "$count" || return
+  done
+}
+
+# drain_full_queue JOBS FAILING OPTION…: with --idle, the worker would wait for the retries.
 drain_full_queue() (
   export -f run_full_job fail
-  paxledger work full --group workers --concurrency 4 --idle 3s "${@:2}" -f app.credentials --timeout "${PATIENCE}s" -- \
-    bash -c "run_full_job $1"
+  paxledger work full --group workers --concurrency 4 "${@:3}" -f app.credentials --timeout "${PATIENCE}s" -- \
+    bash -c "run_full_job $2" &
+  worker=$!
+  await_drained "$1"
+  status=$?
+  kill "$worker" && wait "$worker" && return "$status"
 )
 
 cancel_first_delayed() {

@@ -31,7 +31,7 @@ def full_queue(drill: Drill) -> None:
 
     they_die = drill.random.random() < 0.5
     retries = "--max-attempts 1" if they_die else "--backoff 1h"
-    shell.run(f"drain_full_queue {FAILING} {retries}")
+    shell.run(f"drain_full_queue {count} {FAILING} {retries}")
     expect_same("the jobs that ran", sorted(map(int, drill.take_lines("drained"))), range(count))
     topic = shell.ask("app topic full")
     found = topic["messages"], topic["groups"][0]["dead" if they_die else "delayed"]
