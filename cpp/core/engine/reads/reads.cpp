@@ -34,8 +34,8 @@ void hash_into(StateHasher& hasher, const kv::TopicQuery& query) {
   hasher.add(query.prefix, query.from);
 }
 void hash_into(StateHasher& hasher, const Prove& prove) {
-  const auto& [range, known, at, bytes_max, prefix, is_unlogged] = prove;
-  hasher.add(range.from, range.to, known, at, bytes_max, prefix, is_unlogged);
+  const auto& [range, known, at, bytes_max, prefix, is_unlogged, knows_runs] = prove;
+  hasher.add(range.from, range.to, known, at, bytes_max, prefix, is_unlogged, knows_runs);
 }
 
 }  // namespace
