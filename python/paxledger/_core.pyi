@@ -204,7 +204,7 @@ class Client:
         self,
         transaction: bytes,
         checked_ranges: collections.abc.Sequence[tuple[bytes, bytes]],
-        guards: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
+        guards: collections.abc.Sequence[tuple[bytes, int, int, int, Hold]],
         receipt: os.PathLike[str] | str | bytes | None,
         how: _How,
     ) -> typing.Any: ...
@@ -226,7 +226,7 @@ class Client:
         key: bytes,
         amount: int,
         ttl_ms: int,
-        guards: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
+        guards: collections.abc.Sequence[tuple[bytes, int, int, int, Hold]],
         how: _How,
     ) -> typing.Any: ...
     def leader(self, name: bytes, how: _How) -> typing.Any: ...
@@ -250,7 +250,7 @@ class Client:
     def put_batch(
         self,
         source: PutSource,
-        guards: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
+        guards: collections.abc.Sequence[tuple[bytes, int, int, int, Hold]],
         how: _How,
     ) -> typing.Any: ...
     def read_key(
@@ -267,7 +267,7 @@ class Client:
         self,
         bounds: tuple[bytes, bytes],
         is_checked: bool,
-        guards: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
+        guards: collections.abc.Sequence[tuple[bytes, int, int, int, Hold]],
         how: _How,
     ) -> typing.Any: ...
     def renew(self, lease: int, how: _How) -> typing.Any: ...
@@ -304,7 +304,7 @@ class Client:
         lease: int,
         ttl_ms: int,
         revision: int | None,
-        guards: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
+        guards: collections.abc.Sequence[tuple[bytes, int, int, int, Hold]],
         receipt: os.PathLike[str] | str | bytes | None,
         how: _How,
     ) -> typing.Any: ...
@@ -396,7 +396,6 @@ class Hold:
     def release(self, how: _How) -> typing.Any: ...
     def release_held(self, how: _How) -> typing.Any: ...
     def reply(self, value: bytes, how: _How) -> typing.Any: ...
-    def see(self) -> None: ...
     def settle(
         self,
         verdict: int,
@@ -430,7 +429,7 @@ class Topic:
         delay_ms: int,
         id: bytes,
         id_ms: int,
-        guards: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
+        guards: collections.abc.Sequence[tuple[bytes, int, int, int, Hold]],
         how: _How,
     ) -> typing.Any: ...
     def purge(self, client: Client, how: _How) -> typing.Any: ...
@@ -454,7 +453,7 @@ class PublishStream:
         arg0: Client,
         arg1: Topic,
         arg2: int,
-        arg3: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
+        arg3: collections.abc.Sequence[tuple[bytes, int, int, int, Hold]],
         arg4: float,
     ) -> None: ...
     def add(self, arg0: bytes) -> bool: ...
@@ -479,7 +478,12 @@ class MemberSettings:
 
 class Fetch:
     def __init__(self, arg0: int) -> None: ...
-    def messages(self) -> list[Hold]: ...
+    def attempt(self, arg0: int) -> int: ...
+    def claim(self, arg0: int) -> tuple[bytes, int, int, int]: ...
+    def hold(self, arg0: int) -> Hold: ...
+    def number(self, arg0: int) -> int: ...
+    def size(self) -> int: ...
+    def value(self, arg0: int, arg1: bool) -> bytes: ...
 
 class Member:
     """
@@ -493,7 +497,11 @@ class Member:
     def note_busy(self) -> None: ...
     def obstacle(self) -> str: ...
     def settle(
-        self, messages: collections.abc.Sequence[Hold], verdict: int, is_final: bool, how: _How
+        self,
+        messages: collections.abc.Sequence[tuple[Fetch, collections.abc.Sequence[int]]],
+        verdict: int,
+        is_final: bool,
+        how: _How,
     ) -> typing.Any: ...
     def stop(self) -> None: ...
     def take_warnings(self) -> list[typing.Any]: ...
@@ -509,9 +517,9 @@ class Inbox:
     def set_prefetch(self, arg0: int) -> None: ...
     def signal(self, arg0: int) -> None: ...
     def signal_when_ready(self, arg0: int, arg1: Watch) -> None: ...
-    def take(self, arg0: int) -> tuple[list[typing.Any], list[typing.Any], list[int]]:
+    def take(self, arg0: int) -> tuple[Fetch, list[int], list[typing.Any], list[int]]:
         """
-        [(source, hold)], [(source, outcome)], and the signalled.
+        The messages, their sources, [(source, outcome)], and the signalled.
         """
     def when_ready(self, how: _How) -> typing.Any: ...
 
@@ -560,7 +568,7 @@ class Attempt:
     def __init__(
         self,
         arg0: Client,
-        arg1: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
+        arg1: collections.abc.Sequence[tuple[bytes, int, int, int, Hold]],
         arg2: float,
         arg3: float,
     ) -> None: ...
