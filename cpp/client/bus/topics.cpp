@@ -207,8 +207,9 @@ void Topic::edit_group(Client& client, std::string_view group, const kv::EditTop
   spawn(edit_until_done(client, kv::GroupKeys(keys_, group).prefix, edit), done);
 }
 
-void Topic::purge(Client& client, const Client::Callback& done) const {
-  spawn(edit_until_done(client, keys_.prefix, {Action::purge, 0, UINT64_MAX}), done);
+void Topic::purge(Client& client, const Client::Callback& done, kv::NumberRange numbers) const {
+  const kv::EditTopic::Edit edit{Action::purge, numbers.first.value(), numbers.last.value()};
+  spawn(edit_until_done(client, keys_.prefix, edit), done);
 }
 
 void Topic::remove(Client& client, const CallOptions& call, const Client::Callback& done) const {

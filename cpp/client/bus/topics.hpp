@@ -55,9 +55,10 @@ class Topic {
             const Done<DeadPage>& done) const;
   // Outcome::count is the number of kept messages.
   void count(Client& client, const CallOptions& call, const Client::Callback& done) const;
-  // Deletes all messages that are neither held nor dead. Outcome::count is their number, also after
-  // an error.
-  void purge(Client& client, const Client::Callback& done) const;
+  // Deletes the messages that are neither held nor dead, and the delayed ones if `numbers` begins
+  // at 0. Outcome::count is their number, also after an error.
+  void purge(Client& client, const Client::Callback& done,
+             kv::NumberRange numbers = {Revision(0), Revision(UINT64_MAX)}) const;
   // Reads one page of the delayed messages, the soonest first. `from` is empty, or `next` of a
   // page.
   void delayed(Client& client, std::string from, const Done<DelayedPage>& done) const;

@@ -102,8 +102,10 @@ std::vector<Health::Problem> message_problems(std::uint32_t node,
     for (const auto& loss : messages.losses) topics.push_back(printable(loss.topic));
     std::string text = "no node has " + counted(messages.lost, "kept message", "kept messages");
     if (!topics.empty()) text += fmt::format(" of {}", fmt::join(topics, ", "));
-    problems.push_back({"messages_lost", node,
-                        text + ", put a block file back or use `paxledger topic NAME --purge`"});
+    problems.push_back(
+        {"messages_lost", node,
+         text +
+             ", put a block file back or use `paxledger topic NAME --purge --first N --last N`"});
   }
   if (messages.state == "copying")
     problems.push_back({"messages_missing", node, "copying kept messages"});

@@ -129,8 +129,12 @@ def test_lost_messages_are_named_and_a_purge_gets_past_them(make_cluster):
     partial = cluster.json("prune", "--before", "now", "--yes", code=8)
     assert "cannot read the messages" in str(partial["not_pruned"])
 
-    cluster.json("topic", "jobs", "--purge", "--yes")
+    (loss,) = node.status()["kept_messages"]["losses"]
+    numbers = ("--first", loss["first"], "--last", loss["last"])
+    assert cluster.json("topic", "jobs", "--purge", *numbers, "--dry-run") == {"would_purge": 1}
+    assert cluster.json("topic", "jobs", "--purge", *numbers, "--yes") == {"purged": 1}
     wait_state(node, "complete")
+    assert cluster.json("topic", "jobs")["messages"] == len(values) - 1
     cluster.json("prune", "--before", "now", "--yes")
     wait_until("nothing needs attention", lambda: "history_lost" not in problems(cluster))
 

@@ -53,6 +53,20 @@ def test_a_message_is_either_cancelled_or_delivered(db):
     with_async(db, main)
 
 
+def test_a_purge_of_some_numbers_leaves_all_other_messages(db, serving):
+    jobs = db.topic("jobs")
+    jobs.add_group("workers")
+    first, second, third, fourth = jobs.publish_many(list("abcd"))
+    jobs.publish("later", delay=DAY)
+    purge = ("topic", "jobs", "--purge", "--yes")
+    for wrong in (["--last", third], ["--first", third, "--last", second]):
+        assert serving.command(*purge, *wrong).returncode == 2
+    assert serving.json(*purge, "--first", second, "--last", third) == {"purged": 2}
+    with jobs.subscribe("workers") as member:
+        assert [each.revision for each in member.fetch(4, timeout=SOON)] == [first, fourth]
+    assert db.topics()["jobs"].delayed == 1
+
+
 def test_the_command_line_lists_cancels_and_purges(db, serving):
     first = db.topic("mail").publish("red \x1b[31m", delay=DAY)
     db.topic("mail").publish("second", delay=2 * DAY)

@@ -24,6 +24,8 @@ struct TopicEdits : TopicArguments {
   bool lists_dead = false;
   bool lists_delayed = false;
   bool purges = false;
+  std::optional<std::uint64_t> first;  // of a purge
+  std::optional<std::uint64_t> last;
   bool yes = false;
   bool dry_run = false;
   std::optional<std::uint64_t> cancelled;
@@ -214,6 +216,9 @@ Result<ExitCode> purge_topic(const CommonOptions& options, client::Client& clien
                              const TopicEdits& arguments) {
   if (options.json() && !arguments.yes && !arguments.dry_run)
     return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
+  const std::uint64_t first = arguments.first.value_or(0);
+  const std::uint64_t last = arguments.last.value_or(UINT64_MAX);
+  if (last < first) return Error{ErrorCode::configuration, "--last is below --first"};
   ASSIGN_OR_RETURN(topic, find_topic(client, arguments.name));
   std::uint64_t kept = 0;  // an estimate, because groups may keep different messages
   for (const kv::GroupStatus& group : topic.groups) {
@@ -225,15 +230,19 @@ Result<ExitCode> purge_topic(const CommonOptions& options, client::Client& clien
             "a purge leaves {} of the group {}; use --retry-dead GROUP or --drop-dead GROUP",
             topic_count_text(group.dead, "dead letter"), shorten(group.name)));
   }
-  const std::uint64_t count = topic.messages - std::min(kept, topic.messages) + topic.delayed;
-  const std::string summary =
-      fmt::format("A purge of {} deletes all messages that are neither held nor dead: about {}.",
-                  shorten(topic.name), count);
+  const std::uint64_t count = arguments.first
+                                  ? std::min(topic.messages, last - first + 1)
+                                  : topic.messages - std::min(kept, topic.messages) + topic.delayed;
+  const std::string summary = fmt::format(
+      "A purge of {} deletes {} that are neither held nor dead: {} {}.", shorten(topic.name),
+      arguments.first ? fmt::format("the messages from {} to {}", first, last) : "all messages",
+      arguments.first ? "at most" : "about", count);
   if (arguments.dry_run) return print(options, {{"would_purge", count}}, summary);
   if (!arguments.yes) RETURN_IF_ERROR(confirm(summary));
 
-  const client::Outcome outcome =
-      client::await([&](const auto& done) { client::Topic(arguments.name).purge(client, done); });
+  const client::Outcome outcome = client::await([&](const auto& done) {
+    client::Topic(arguments.name).purge(client, done, {Revision(first), Revision(last)});
+  });
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
   return print(options, {{"purged", outcome.count}},
                "purged " + topic_count_text(outcome.count, "message"));
@@ -370,6 +379,12 @@ void add_delay_and_purge_options(Command& command, TopicEdits& topic, arguments:
   command.option("--purge", topic.purges, "Delete all messages that are neither held nor dead")
       .needs("topic")
       .excluded = others;
+  command.option("--first", topic.first, "Purge only the messages from this number on")
+      .positive()
+      .needs("--purge");
+  command.option("--last", topic.last, "Purge only the messages up to this number")
+      .positive()
+      .needs("--first");
   command.option("-y,--yes", topic.yes, "Do not ask before messages are deleted").needs("topic");
   command.option("--dry-run", topic.dry_run, "Only say what would be deleted")
       .needs("--purge")
