@@ -158,7 +158,9 @@ Result<SharedBytes> MessagePlan::load(MessageLoader::ReadOps read, std::string_v
     }
     loaded = run.last();
   }
-  return writer.finish({loaded == last_ ? head.through : loaded, head.dropped_through, head.later});
+  MessagePage page = head;
+  if (loaded != last_) page.through = loaded;
+  return writer.finish(page);
 }
 
 // --- finding runs -------------------------------------------------------------------------------
