@@ -85,7 +85,8 @@ ROWS = {
     "tracer": "base os trace client",
     "zeromq": f"base os json logging {NET} net/status net/metrics ledger kv recipes client config",
     "zeromq/report": "base os json",
-    "zeromq/logic": "base kv recipes client/bus/feed_batch.hpp client/bus/message_batch.hpp zeromq/zmtp",
+    "zeromq/logic": "base kv recipes client/bus/feed_batch.hpp client/bus/message_batch.hpp "
+    "zeromq/zmtp",
     "zeromq/zmtp": "base",
     "paxledger": "base kv client ledger config membership recipes/frames.hpp",
     "console": "base os json client health local_cluster ledger kv kubernetes recipes "

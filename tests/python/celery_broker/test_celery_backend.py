@@ -117,8 +117,8 @@ def test_a_body_that_exceeds_one_transaction_is_sent_in_pieces(shop):
 def test_what_is_too_large_fails_with_the_cause(shop):
     with pytest.raises(paxledger.TooLarge, match="cannot store the result"):
         shop.app.backend.mark_as_done("t", "x" * 2_100_000)
-    shop.app.backend.set_chord_size("g", 2)
-    for number in range(2):
-        end_part(shop, number, shop.s("total", task_id="body"), "x" * 1_100_000)
+    shop.app.backend.set_chord_size("g", 34)  # Together, the results are larger than a message.
+    for number in range(34):
+        end_part(shop, number, shop.s("total", task_id="body"), "x" * 2_000_000)
     with pytest.raises(exceptions.ChordError, match="cannot send the task total"):
         shop.app.AsyncResult("body").get(SOON)
