@@ -218,7 +218,8 @@ def test_old_readers_hold_the_version_and_then_get_an_error(make_cluster, old, r
             assert pairs(take(reader, len(rest))) == rest
 
     for command in (
-        "subscribe shop/live", "subscribe shop/live --group late", "subscribe shop/live --since all",
+        "subscribe shop/live", "subscribe shop/live --group late",
+        "subscribe shop/live --since all",
         "scan shop/live#topic/message/", "watch shop/ --after 0",
     ):  # fmt: skip
         done = old_command(old, cluster, *command.split())

@@ -138,7 +138,7 @@ def test_the_default_budget_does_not_shrink_as_the_nodes_fill_their_disk(make_cl
     before = cluster.node(1).status()["message_bytes_max"]
     cluster.stop()
     # The file takes no space, so a node that counts its own files now finds more.
-    with open(cluster.node(1).directory / "sparse", "wb") as file:
+    with (cluster.node(1).directory / "sparse").open("wb") as file:
         file.truncate(1 << 40)
     cluster.start()
     added = cluster.node(1).status()["message_bytes_max"] - before
