@@ -89,6 +89,15 @@ def test_no_client_puts_or_reads_a_message_as_a_key(make_cluster):
             db.get(message)
 
 
+def test_the_request_of_an_old_backup_gets_no_proof_of_runs(make_cluster):
+    cluster = make_cluster(1).start()
+    client, prove, prove_with_runs, all_keys = cluster.client(), 6, 19, (b"", b"", 0, 0)
+    assert client.call(prove, *all_keys).ok
+    cluster.json("publish", "t", "m")
+    assert "upgrade this client" in client.call(prove, *all_keys).message
+    assert client.call(prove, b"a", b"z", 0, 0).ok and client.call(prove_with_runs, *all_keys).ok
+
+
 def test_up_returns_only_once_a_new_cluster_has_its_version(make_cluster):
     cluster = make_cluster()
     cluster.json("up")
