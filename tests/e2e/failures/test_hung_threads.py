@@ -24,7 +24,7 @@ from waiting import scaled, wait_until
 
 FIRST = f"{1:020}"
 ALWAYS_RUNNING = ["blocks", "compressor", "disk guard", "history", "http", "log", "log preparer"]
-ALWAYS_RUNNING += ["scrub", "signer", "snapshots", "stderr"]
+ALWAYS_RUNNING += ["messages", "scrub", "signer", "snapshots", "stderr"]
 
 
 @pytest.fixture

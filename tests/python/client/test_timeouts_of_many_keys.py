@@ -51,8 +51,9 @@ def test_a_start_outlasts_the_timeout_of_the_read_that_began_it(make_cluster):
     async def main(adb):
         topic = adb.topic("t")
         await topic.publish("m")
+        await adb.put("m", "m")
         cluster.node(1).pause()
-        readers = adb.watch("t#topic/m", initial=True), topic.subscribe(), topic.subscribe("g")
+        readers = adb.watch("m", initial=True), topic.subscribe(), topic.subscribe("g")
         reads = [adb.watch("k").next_batch(BRIEF), *(each.next(BRIEF) for each in readers)]
         assert await asyncio.gather(*reads) == [[], None, None, None]
         assert readers[0].revision is None
