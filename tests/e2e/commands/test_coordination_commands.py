@@ -289,7 +289,8 @@ def test_work_retries_and_sets_aside(one, start):
     ]
     assert "\033" not in one.command("topic", "t", "--dead", "g").stdout
     one.json("topic", "t", "--retry-dead", "g", "--message", dead[0]["revision"])
-    assert lines(one, "paxledger topic")[1].split()[:7] == ["t", "2", "g", "1", "0", "0", "1"]
+    row = lines(one, "paxledger topic")[1].split()
+    assert row[:9] == ["t", "2", "8", "B", "g", "1", "0", "0", "1"]
     unanswered = start(one, "topic", "t", "--purge").stderr.read()
     assert "leaves 1 dead letter of the group g" in unanswered and "add --yes" in unanswered
     assert "dropped 1 dead letter\n" in one.command("topic", "t", "--drop-dead", "g").stderr

@@ -108,9 +108,9 @@ def test_a_schedule_finds_the_leader_when_the_time_comes() -> None:
 @pytest.mark.parametrize("call", ["run", "finish"])
 def test_ctrl_c_interrupts_a_long_run_which_can_continue(call: str) -> None:
     def make() -> sim.World:
-        # Clients of the killed leader wait for long, while there are many heartbeats.
+        # Some of these busy clients wait long for the killed leader, amid many heartbeats.
         timing = sim.Timing(heartbeat=0.001, election_timeout=0.1)
-        clients = sim.Clients(count=40, think=0.02, timeout=18.0)
+        clients = sim.Clients(count=40, think=0.002, timeout=18.0)
         world = sim.World(seed=1, nodes=9, timing=timing, clients=clients, events=False)
         world.run(until=0.5)
         world.kill("leader")
