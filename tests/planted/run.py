@@ -24,7 +24,14 @@ ROOT = Path(__file__).resolve().parents[2]
 TABLE = ROOT / "tests/planted/bugs.json"
 CASES = ROOT / "tests/sim/cases"
 # quick/CMakeLists.txt names the same modules.
-QUICK_MODULES = ("core/paxos/", "core/engine/", "disk/history/", "servers/node/service/")
+QUICK_MODULES = (
+    "core/paxos/",
+    "core/kv/",
+    "core/engine/",
+    "disk/history/",
+    "disk/upkeep/",
+    "servers/node/service/",
+)
 # --quick takes only bugs that show this soon, so that it stays short when the traces have changed.
 QUICK_SEED_MAX = 50
 CLEAN_SEEDS = 50
