@@ -23,7 +23,7 @@ from plain_client import VALUE_REPLY
 from waiting import wait_until
 
 USAGE, REFUSED, CORRUPT = 2, 6, 7
-PROVE, PRUNED = 6, 12
+PROVE, PRUNED = 19, 12
 MAGIC = b"paxledger/backup/2\n"
 # More than one page, and keys on both sides of the system keys.
 DATA = {b"\0": b"", b"alice": b"555-0100", b"\xff\xff": b"last"}

@@ -56,7 +56,7 @@ def test_a_message_is_either_cancelled_or_delivered(db):
 def test_a_purge_of_some_numbers_leaves_all_other_messages(db, serving):
     jobs = db.topic("jobs")
     jobs.add_group("workers")
-    first, second, third, fourth = jobs.publish_many(list("abcd"))
+    first, second, third, fourth = (jobs.publish(value) for value in "abcd")
     jobs.publish("later", delay=DAY)
     purge = ("topic", "jobs", "--purge", "--yes")
     for wrong in (["--last", third], ["--first", third, "--last", second]):

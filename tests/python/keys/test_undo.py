@@ -190,22 +190,17 @@ def test_keys_of_leases_locks_and_topics_are_left_alone_only_if_that_is_allowed(
     db.topic("c/jobs").publish("job")
     with db.lock("c/deploy") as lock:
         plan = db.plan_undo(prefix="c/", since=since)
-        assert sorted(why.split()[-1] for why in plan.left_alone.values()) == [
-            "lease",
-            "lease",
-            "lock",
-            "topic",
-            "topic",  # the time of the message
-        ]
-        assert "nor can 4 more" in plan.refusal
+        reasons = sorted(why.split()[-1] for why in plan.left_alone.values())
+        assert reasons == ["lease", "lease", "lock", "topic"]
+        assert "nor can 3 more" in plan.refusal
         for refused in (lambda: db.undo(plan), lambda: db.undo(key="c/leased")):
             with pytest.raises(paxledger.BadRequest, match=r"cannot go back.*allow_partial"):
                 refused()
         assert "c/plain" in db
         with pytest.warns(UserWarning, match="leaves 'c/.*' alone") as caught:
             db.undo(prefix="c/", since=since, allow_partial=True)
-        assert (len(caught), caught[0].filename) == (5, __file__)
-        assert lock.held and "c/plain" not in db and db.count("c/") == 4
+        assert (len(caught), caught[0].filename) == (4, __file__)
+        assert lock.held and "c/plain" not in db and db.count("c/") == 3
 
 
 def test_a_large_undo_works_in_steps_and_can_be_run_again(make_cluster):
