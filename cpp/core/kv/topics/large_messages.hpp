@@ -19,8 +19,8 @@
 namespace paxledger::kv {
 
 inline constexpr std::size_t kMessageBytesMax = std::size_t{64} << 20;
-inline constexpr std::size_t kPartsMax = 128;            // of a message, and of a command
-inline constexpr std::uint64_t kUploadMs = 10 * 60'000;  // the time to live of `upload/P`
+inline constexpr std::size_t kPartsMax = 128;        // of a message, and of a command
+inline constexpr std::uint64_t kUploadMs = 600'000;  // the time to live of `upload/P`
 
 struct Manifest {
   std::uint64_t size = 0;       // of the whole message
