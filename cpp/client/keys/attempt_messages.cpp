@@ -24,7 +24,7 @@ Error transaction_too_large() {
 
 void AttemptMessages::acknowledge(Acknowledgement acknowledgement) {
   const std::pair key(acknowledgement.settlement.token, acknowledgement.settlement.message);
-  acknowledged_.try_emplace(key, std::move(acknowledgement));
+  acknowledged_.emplace(key, std::move(acknowledgement));
 }
 
 Result<void> AttemptMessages::reserve_room(const kv::Publication& message, bool is_large) {

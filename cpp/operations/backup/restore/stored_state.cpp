@@ -114,7 +114,7 @@ Result<void> search_stored_blocks(const std::vector<std::string>& directories, C
       return {};
     };
     salvage.follow(Height(first->value() - 1), take);
-    RETURN_IF_ERROR(searched);
+    if (!searched) return searched;
     if (search.next_block() == first) search.skip_block();
   }
   return {};
