@@ -3,12 +3,17 @@
 A step runs if one of its folders has changed, and otherwise at one commit in four. The changes
 are those since the commit in PAXLEDGER_SINCE. Without that, they are those of the day before HEAD,
 so that the choice depends on the commit alone. If the clone lacks that history, all steps run.
+
+With --record, it notes in .ci/passed at which commits these steps have last passed in this folder.
+Without PAXLEDGER_SINCE, the changes up to such a commit do not count.
 """
 
 from __future__ import annotations
 
 import os
 import subprocess
+import sys
+from pathlib import Path
 
 FOLDERS = {
     "parsers": "tests/fuzz scripts/fuzz cpp/network cpp/etcd/api cpp/servers/etcd/server "
@@ -23,6 +28,8 @@ FOLDERS = {
     "scripts/internal/kube_demo",
 }
 DAY_SECONDS = 24 * 60 * 60
+RECORD = Path(".ci/passed")
+RESULTS = Path("build/test-results")
 
 
 def git(*arguments: str) -> str:
@@ -39,6 +46,29 @@ def commit_to_compare_with() -> str:
     return git("rev-list", "--max-count=1", f"--min-age={committed_at - DAY_SECONDS}", "HEAD")
 
 
+def recorded() -> dict[str, str]:
+    """Return the commit at which each step has passed."""
+    lines = RECORD.read_text(encoding="utf-8").splitlines() if RECORD.exists() else []
+    return dict(line.split() for line in lines)
+
+
+def record() -> None:
+    """Add the steps that scripts/test has seen pass on unchanged files."""
+    commits = recorded()
+    for step in FOLDERS:
+        if (result := RESULTS / step / "result").exists():
+            verdict, _, commit = result.read_text(encoding="utf-8").split()
+            if verdict == "passed" and commit != "changed":
+                commits[step] = commit
+    RECORD.write_text("".join(f"{step} {at}\n" for step, at in commits.items()), encoding="utf-8")
+
+
+def has_changed(step: str, since: str) -> bool:
+    """Whether the folders of a step differ from a commit, or this clone lacks it."""
+    command = ["git", "diff", "--quiet", since, "--", *FOLDERS[step].split()]
+    return subprocess.run(command, capture_output=True, check=False).returncode != 0
+
+
 def choose() -> list[str]:
     """Return the steps to run."""
     steps = list(FOLDERS)
@@ -46,12 +76,18 @@ def choose() -> list[str]:
     if not since:
         return steps
     in_turn = steps[int(git("rev-list", "--count", "HEAD")) % len(steps)]
+    # A change can edit the record, so whatever judges the changes of others names a commit.
+    passed = {} if os.environ.get("PAXLEDGER_SINCE") else recorded()
     return [
         step
         for step in steps
-        if step == in_turn or git("diff", "--name-only", since, "--", *FOLDERS[step].split())
+        if step == in_turn
+        or (has_changed(step, since) and has_changed(step, passed.get(step, since)))
     ]
 
 
 if __name__ == "__main__":
-    print("\n".join(choose()))
+    if sys.argv[1:] == ["--record"]:
+        record()
+    else:
+        print("\n".join(choose()))

@@ -57,6 +57,27 @@ def test_a_named_commit_replaces_the_day(commit, monkeypatch):
     assert all("parsers" in steps for steps in choices_of_four_commits(commit, day=9))
 
 
+def test_a_step_that_has_passed_runs_again_only_after_a_further_change(commit, monkeypatch):
+    commit(".ci/run", day=1)
+    before = choose_steps.git("rev-parse", "HEAD")
+    commit("cpp/tools/console/page.cpp", day=5)
+    commit("tests/fuzz/target.cpp", day=5)
+    for step, verdict in (("browser", "passed"), ("parsers", "failed")):
+        (choose_steps.RESULTS / step).mkdir(parents=True)
+        head = choose_steps.git("rev-parse", "HEAD")
+        (choose_steps.RESULTS / step / "result").write_text(f"{verdict} 1 {head}\n")
+    choose_steps.record()
+    choices = choices_of_four_commits(commit, day=5)
+    assert sum("browser" in steps for steps in choices) == 1
+    assert all("parsers" in steps for steps in choices)
+
+    with monkeypatch.context() as judging:
+        judging.setenv("PAXLEDGER_SINCE", before)
+        assert all("browser" in steps for steps in choices_of_four_commits(commit, day=5))
+    commit("cpp/tools/console/page.cpp", day=5)
+    assert all("browser" in steps for steps in choices_of_four_commits(commit, day=5))
+
+
 @pytest.mark.parametrize("since", ["", "0" * 40])
 def test_all_steps_run_if_the_history_is_missing(commit, monkeypatch, since):
     commit("README.md", day=1)
