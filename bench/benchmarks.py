@@ -379,7 +379,7 @@ BUS = Benchmark(
     (
         *COMMON,
         Option("--messages", positive, 5_000_000, "messages of `native`", tiny=2000),
-        Option("--contents", ("random bytes", "JSON"), None, "what they contain; can be repeated"),
+        Option("--contents", ("random", "JSON"), None, "what they contain; can be repeated"),
         Option("--peers", names, "Kafka,NATS", "the systems beside Paxledger, or `none`"),
         Option("--backlog", positive, 100_000_000, "jobs of `long`", tiny=20_000),
     ),

@@ -68,13 +68,13 @@ def json_records(draw: random.Random) -> Iterator[bytes]:
 
 
 def write_contents(folder: Path, kind: str) -> Path:
-    """Write the bytes that messages are cut from: `random bytes` or `JSON`."""
+    """Write the bytes that messages are cut from: `random` or `JSON`."""
     draw = random.Random(1)
-    contents = bytearray(draw.randbytes(CONTENTS_BYTES) if kind == "random bytes" else b"")
+    contents = bytearray(draw.randbytes(CONTENTS_BYTES) if kind == "random" else b"")
     records = json_records(draw)
     while len(contents) < CONTENTS_BYTES:
         contents += next(records)
-    file = folder / kind.replace(" ", "-")
+    file = folder / kind
     file.write_bytes(contents)
     return file
 
@@ -148,19 +148,17 @@ def compare(
 
 def against_peers(folder: Path, options: Options) -> Figures:
     """NATS compresses nothing, so it takes part only once."""
-    for kind in options.contents or ("random bytes", "JSON"):
+    for kind in options.contents or ("random", "JSON"):
         stream = Stream(options.messages, 256, write_contents(folder, kind))
         peers = [
             name for name in options.peers if name != "none" and (name, kind) != ("NATS", "JSON")
         ]
-        yield from compare(
-            f"{options.messages:,} messages of {kind}", stream, peers, folder, options
-        )
+        yield from compare(f"{options.messages:,} {kind} messages", stream, peers, folder, options)
 
 
 def large(folder: Path, options: Options) -> Figures:
     """Publish and replay as many bytes as `native` does, in large messages."""
-    contents = write_contents(folder, "random bytes")
+    contents = write_contents(folder, "random")
     peers = [name for name in options.peers if name == "Kafka"]
     for name, size in LARGE_SIZES.items():
         stream = Stream(max(256 * options.messages // size, 2), size, contents, steps=2)
@@ -169,7 +167,7 @@ def large(folder: Path, options: Options) -> Figures:
 
 def long_backlog(folder: Path, options: Options) -> Figures:
     """Compare nodes that have many waiting jobs with nodes that have a hundredth of them."""
-    contents = write_contents(folder, "random bytes")
+    contents = write_contents(folder, "random")
     for name, jobs in ((OWN, options.backlog), ("a hundredth", options.backlog // 100)):
         title = f"{options.backlog:,} waiting jobs of 100 bytes"
         with Paxledger(folder / name.replace(" ", "-"), settings=SETTINGS) as nodes:

@@ -241,8 +241,8 @@ TABLES = (
         "bus",
         "bus",
         rows_of(
-            "1,000,000 messages",
-            "NATS",
+            "5,000,000 random messages",
+            "Kafka",
             *(f"{step}, per second" for step in BUS_STEPS),
             *(f"{step}, the servers' µs" for step in BUS_STEPS),
             "memory of a server afterwards, MiB",

@@ -104,8 +104,8 @@ def test_the_page_has_a_command_for_every_benchmark():
     assert {run.benchmark.name for run in runs} == BENCHMARKS.keys()
 
 
-def test_all_tables_are_of_one_version_and_one_kind_of_machine():
-    origins = re.findall(r"(?m)^`scripts/bench[^`]*`, (version .*)", PAGE)
+def test_all_tables_name_their_version_and_are_of_one_kind_of_machine():
+    origins = re.findall(r"(?m)^`scripts/bench[^`]*`, version [\d.]+, (.*)", PAGE)
     assert origins == origins[:1] * len(TABLES)
 
 
