@@ -97,11 +97,11 @@ class BaseMessage(Held):
         self._index = index
 
     @_lazy
-    def _hold(self) -> _core.Hold | None:  # type: ignore[override]
+    def _hold(self) -> _core.Hold | None:
         return None if self._fetch is None else self._fetch.hold(self._index)
 
     @_lazy
-    def _claim(self) -> Claim:  # type: ignore[override]
+    def _claim(self) -> Claim:
         return Claim() if self._fetch is None else Claim._make(self._fetch.claim(self._index))
 
     @_lazy

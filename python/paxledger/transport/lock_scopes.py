@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import weakref
 from contextvars import ContextVar
+from typing import Any
 
 from paxledger import _core
 
 # The fields of a `Claim`, and for a message its hold, as the C++ client takes them.
-RawGuard = tuple[bytes, int, int, int, _core.Hold | None]
+# The last field is a Hold or None. The generated types do not show that a pointer may be None.
+RawGuard = tuple[bytes, int, int, int, Any]
 
 _scopes: ContextVar[tuple[LockScope, ...]] = ContextVar("paxledger locks", default=())
 current_scopes = _scopes.get

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import time
 
 import pytest
 
@@ -53,6 +54,19 @@ def write_until_refused(db: paxledger.Client) -> str:
     raise AssertionError("no write was refused")
 
 
+def write_until_full(db: paxledger.Client, node: Node) -> str:
+    """A copy that the upkeep is making can reach the reserve early, and only for a moment."""
+    for _ in range(DISK_MIB):
+        refusal = write_until_refused(db)
+        before, free = None, node.status()["disk_free_bytes"]
+        while free != before:
+            time.sleep(scaled(1.5))
+            before, free = free, node.status()["disk_free_bytes"]
+        if refusal_of(db):
+            return refusal
+    raise AssertionError("writes continue")
+
+
 def connect(*nodes: Node) -> paxledger.Client:
     return paxledger.Client([node.endpoint for node in nodes], timeout=scaled(20))
 
@@ -65,7 +79,7 @@ def test_history_stops_at_the_reserve_and_a_prune_lets_writes_continue(
     node = start_with_small_disk(cluster, small_disk)
     with connect(node) as db:
         first = db.put("status", b"first")
-        assert "the disk of node 1 has reached its reserve" in write_until_refused(db)
+        assert "the disk of node 1 has reached its reserve" in write_until_full(db, node)
         wait_log(node, f"has reached its reserve of {RESERVE_MIB} MiB")
         assert node.status()["disk_free_bytes"] > RESERVE_MIB << 20
         assert node.metric("disk_at_reserve") == 1
