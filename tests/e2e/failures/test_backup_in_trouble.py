@@ -52,7 +52,7 @@ def test_nodes_with_full_disks_sign_a_backup_of_all_writes(
     cluster.json("backup", history, "--history")
     keys = save_keys(cluster)
     cluster.json("publish", "jobs", "in a file")
-    small_disk.fill()
+    small_disk.fill_nearly()
     waiting = os.urandom(25_000).hex()
     cluster.json("publish", "jobs", waiting)  # The log has its space, but the block must wait.
     for node in cluster.nodes:
@@ -107,8 +107,8 @@ def test_a_pruned_cluster_with_a_full_disk_saves_its_data_and_names_the_rest(
     node.start("--initialise", wrapper=small_disk.inside)
     floor = cluster.json("put", "key", "old", "--timeout=20s")["revision"]
     cluster.json("prune", "--before", "now", "--yes")
-    small_disk.fill()
-    cluster.json("put", "key", os.urandom(20_000).hex())
+    small_disk.fill_nearly()
+    cluster.json("put", "key", os.urandom(25_000).hex())
     node.wait_status("has no room", lambda status: status["disk_full"])
     saved = rotate(cluster, folder, "--timeout=1s", code=OTHER)
     assert "wait for room" in saved["lacks"][0]

@@ -127,6 +127,11 @@ class SmallDisk:
     def fill(self) -> None:
         self.run("sh", "-c", 'yes > "$0"/filler 2> /dev/null; true', str(self.folder))
 
+    def fill_nearly(self) -> None:
+        """Leaves room for the small blocks that come before a large one, such as a session's."""
+        self.fill()
+        self.run("truncate", "--size=-32K", str(self.folder / "filler"))
+
     def make_read_only(self) -> None:
         self.run("mount", "--options-mode", "ignore", "-o", "remount,ro", str(self.folder))
 
@@ -348,7 +353,7 @@ def test_a_lagging_node_gets_blocks_that_no_peer_has_room_for(
     client = cluster.client(majority[0])
     assert client.put(b"k", b"old").ok
 
-    small_disk.fill()
+    small_disk.fill_nearly()
     value = os.urandom(100_000)
     assert client.put(b"k", value).ok, "the log has its space already"
     for node in majority:
