@@ -302,8 +302,10 @@ void Node::release_durable(engine::Output& out) {
 void Node::report_disk_state(engine::Output& out) {
   engine::DiskChanged state = storage_->disk_state();
   if (is_deleted_) state.full = true;
-  room_.reserve.update(storage_->upkeep().last_free_bytes(),
-                       replica_->applied().store().memory_bytes());
+  room_.reserve.update({.free_bytes = storage_->upkeep().last_free_bytes(),
+                        .data_bytes = replica_->applied().store().memory_bytes(),
+                        .block_bytes = storage_->upkeep().last_block_bytes(),
+                        .queued_bytes = storage_->queued_block_bytes()});
   state.at_reserve = room_.reserve.is_reached() && !state.full;
   if (state == room_.reported) return;
   if (state.full && !room_.reported.full && !disk_.is_deleted()) {

@@ -134,7 +134,8 @@ void NodeServer::read_disk(const node::ClientBlockRead& read) {
   if (environment_.world.paused(id_)) return read_disk_soon(read);
   ++disk_reads_;
   environment_.world.use_upkeep(id_, [&](upkeep::Upkeep& keeper) {
-    auto page = node::read_history_page(keeper, *read.history);
+    node::MessageBlocks blocks;
+    auto page = node::read_history_page(keeper, blocks, *read.history);
     if (page && std::holds_alternative<node::Unfinished>(*page)) return read_disk_soon(read);
     service_->answer_from_disk(read, std::move(page));
   });

@@ -8,35 +8,6 @@
 namespace paxledger::node {
 namespace {
 
-// Reads the blocks that a plan names. Small blocks are read many at a time.
-class KeptBlocks {
- public:
-  explicit KeptBlocks(upkeep::Upkeep& upkeep) : upkeep_(&upkeep) {}
-
-  Result<SharedBytes> operator()(Height height) {
-    constexpr std::size_t kAheadBytes = std::size_t{64} << 10;
-    if (height < first_ || height >= first_.plus(blocks_.size())) {
-      const bool are_small = !blocks_.empty() && blocks_.front().size() < kAheadBytes / 4;
-      auto blocks = upkeep_->read_blocks(height, are_small ? kAheadBytes : 0);
-      // Even `pruned` passes: the next plan knows that the message was carried or dropped, or
-      // another node has the block.
-      if (!blocks || blocks->empty()) {
-        const std::string cause = blocks ? "it is not written yet" : blocks.error().message;
-        return Error{ErrorCode::repairing, "this node cannot read the messages in block " +
-                                               std::to_string(height.value()) + ": " + cause};
-      }
-      first_ = height;
-      blocks_ = std::move(*blocks);
-    }
-    return blocks_[height.value() - first_.value()].slice(ledger::kHeaderBytes);
-  }
-
- private:
-  upkeep::Upkeep* upkeep_;
-  Height first_;
-  std::vector<SharedBytes> blocks_;
-};
-
 Result<HistoryPage> page_of_messages(const Result<SharedBytes>& page, const HistoryRead& asked) {
   if (!page) return page.error();
   return HistoryPage(kv::CommandResult{ErrorCode::ok, asked.revision, *page});
@@ -59,10 +30,31 @@ Result<HistoryPage> ask_reader(history::Reader& reader, const HistoryRead& asked
 
 }  // namespace
 
-Result<HistoryPage> read_history_page(upkeep::Upkeep& upkeep, const HistoryRead& asked) {
+Result<SharedBytes> MessageBlocks::read(upkeep::Upkeep& upkeep, Height height) {
+  constexpr std::size_t kAheadBytes = std::size_t{64} << 10;
+  if (height < first_ || height >= first_.plus(blocks_.size())) {
+    const bool are_small = !blocks_.empty() && blocks_.front().size() < kAheadBytes / 4;
+    auto blocks = upkeep.read_blocks(height, are_small ? kAheadBytes : 0);
+    // Even `pruned` passes: the next plan knows that the message was carried or dropped, or
+    // another node has the block.
+    if (!blocks || blocks->empty()) {
+      const std::string cause = blocks ? "it is not written yet" : blocks.error().message;
+      return Error{ErrorCode::repairing, "this node cannot read the messages in block " +
+                                             std::to_string(height.value()) + ": " + cause};
+    }
+    first_ = height;
+    blocks_ = std::move(*blocks);
+  }
+  return blocks_[height.value() - first_.value()].slice(ledger::kHeaderBytes);
+}
+
+Result<HistoryPage> read_history_page(upkeep::Upkeep& upkeep, MessageBlocks& blocks,
+                                      const HistoryRead& asked) {
   const auto* const messages = std::get_if<MessageRead>(&asked.query);
-  if (messages != nullptr && messages->has_runs)
-    return page_of_messages(messages->plan->load(KeptBlocks(upkeep)), asked);
+  if (messages != nullptr && messages->has_runs) {
+    const auto read_ops = [&](Height height) { return blocks.read(upkeep, height); };
+    return page_of_messages(messages->plan->load(read_ops), asked);
+  }
   HistoryPage page;
   const auto read = [&](history::Reader& reader) -> Result<void> {
     ASSIGN_OR_RETURN(found, ask_reader(reader, asked));

@@ -88,6 +88,7 @@ class NodeStorage {
 
   void append(std::vector<ledger::Block> blocks, std::vector<kv::BlockRecord> records);
   [[nodiscard]] engine::DiskChanged disk_state() const;
+  [[nodiscard]] std::size_t queued_block_bytes() const { return blocks_->queued_bytes(); }
   // Answers by a BlocksDurable event. If no blocks are missing, also cleans the quarantine.
   void sync_blocks(bool has_all_blocks);
 

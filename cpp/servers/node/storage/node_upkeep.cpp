@@ -41,7 +41,6 @@ void Node::tick_upkeep() {
 void Node::follow_growth(const kv::PruneMark& mark) {
   constexpr std::uint64_t kUsualLagMax = 64;
   const upkeep::Status status = storage_->upkeep().status();
-  room_.reserve.set_block_bytes(status.block_bytes);
   // Neither a pruning nor a copy of old blocks says anything about the future.
   if (mark.asked_at > status.pruned || status.copied_percent) room_.growth.restart();
   const auto is_ahead = [this](const engine::PeerStatus& peer) {

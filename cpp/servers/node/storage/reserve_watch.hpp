@@ -19,8 +19,13 @@ class ReserveWatch {
   // `capacity_bytes` is the size of the file system, or 0 if that is unknown.
   ReserveWatch(const config::Configuration& configuration, std::uint64_t capacity_bytes);
 
-  void set_block_bytes(std::uint64_t bytes) { block_bytes_ = bytes; }
-  void update(std::uint64_t free_bytes, std::uint64_t data_bytes);
+  struct Sizes {
+    std::uint64_t free_bytes = 0;
+    std::uint64_t data_bytes = 0;
+    std::uint64_t block_bytes = 0;   // of the block files, as they are stored
+    std::uint64_t queued_bytes = 0;  // of the blocks that are not written yet
+  };
+  void update(const Sizes& sizes);
 
   [[nodiscard]] const DiskLimit& limit() const { return limit_; }
   [[nodiscard]] bool is_reached() const { return is_reached_; }
@@ -31,7 +36,6 @@ class ReserveWatch {
  private:
   config::ServiceSettings service_;
   DiskLimit limit_;
-  std::uint64_t block_bytes_ = 0;  // of the block files, as they are stored
   bool is_reached_ = false;
 };
 

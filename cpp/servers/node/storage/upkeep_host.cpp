@@ -9,7 +9,6 @@
 #include "base/try.hpp"
 #include "base/watchdog/watchdog.hpp"
 #include "servers/node/clock.hpp"
-#include "servers/node/service/history_page.hpp"
 
 namespace paxledger::node {
 
@@ -64,6 +63,7 @@ void UpkeepHost::tick(upkeep::Situation situation) {
     std::unique_lock lock(mutex_);
     upkeep::Situation newest = *std::exchange(situation_, std::nullopt);
     lock.unlock();
+    message_blocks_ = {};  // They may be pruned or repaired.
     upkeep_->tick(std::move(newest));
   });
 }
@@ -122,6 +122,7 @@ Result<void> UpkeepHost::follow(const storage::BlockStore& blocks) {
   // Between two ticks, a fast writer could use up the whole reserve of a small disk.
   constexpr std::uint64_t kUnmeasuredBytesMax = 1 << 20;
   if (blocks.appended_bytes() - measured_at_bytes_ >= kUnmeasuredBytesMax) {
+    last_block_bytes_ += blocks.appended_bytes() - measured_at_bytes_;
     measured_at_bytes_ = blocks.appended_bytes();
     static_cast<void>(free_bytes());
   }
@@ -137,7 +138,7 @@ Result<void> UpkeepHost::follow(const storage::BlockStore& blocks) {
 }
 
 Result<HistoryPage> UpkeepHost::answer(const HistoryRead& asked) {
-  return read_history_page(*upkeep_, asked);
+  return read_history_page(*upkeep_, message_blocks_, asked);
 }
 
 // --- for the upkeep ------------------------------------------------------------------------------
@@ -202,6 +203,7 @@ void UpkeepHost::log(storage::Notice notice) {
 
 void UpkeepHost::publish(const upkeep::Status& status) {
   const std::lock_guard lock(mutex_);
+  if (status.block_bytes != status_.block_bytes) last_block_bytes_ = status.block_bytes;
   status_ = status;
 }
 

@@ -12,6 +12,7 @@
 #include "disk/storage/log/log_thread.hpp"
 #include "disk/upkeep/upkeep.hpp"
 #include "servers/node/events.hpp"
+#include "servers/node/service/history_page.hpp"
 
 namespace paxledger::node {
 
@@ -44,6 +45,8 @@ class UpkeepHost final : private upkeep::Host {
   [[nodiscard]] upkeep::Status status() const;
   // The free space of the disk, as measured at each tick and after each MiB of blocks.
   [[nodiscard]] std::uint64_t last_free_bytes() const { return last_free_bytes_; }
+  // The size of the block files at the same time.
+  [[nodiscard]] std::uint64_t last_block_bytes() const { return last_block_bytes_; }
 
   // --- for the block thread
   // Call it after blocks were appended. Errors: io.
@@ -84,8 +87,10 @@ class UpkeepHost final : private upkeep::Host {
   std::optional<upkeep::Situation> situation_;
   upkeep::Status status_;
 
+  MessageBlocks message_blocks_;
   std::uint64_t measured_at_bytes_ = 0;  // BlockStore::appended_bytes() when follow() last measured
   mutable std::atomic<std::uint64_t> last_free_bytes_ = 0;
+  std::atomic<std::uint64_t> last_block_bytes_ = 0;
   std::atomic<int> waiting_messages_ = 0;
   std::atomic<bool> is_signer_busy_ = false;
   std::atomic<bool> is_stopped_ = false;
