@@ -9,8 +9,9 @@ from pathlib import Path
 import pytest
 import zmq
 
+import paxledger
 from waiting import wait_until
-from zeromq_front import SETTINGS, RawPeer, numbered, receive, send_all
+from zeromq_front import SETTINGS, RawPeer, numbered, receive, send_all, stored_at
 
 TWO_MIB = bytes(2 << 20)
 MESSAGE_BYTES_MAX = 64 << 20
@@ -90,6 +91,23 @@ def test_many_senders_of_the_largest_message_take_turns(own_bus, make_cluster):
     numbers = [int(sender.recv()) for sender in senders]
     assert len(set(numbers)) == 6 and not front.status()["entries"][0]["last_refusal"]
     front.assert_peak_memory_below(450)
+
+
+def test_a_large_message_whose_part_expires_is_stored_and_leaves_no_parts(own_bus, make_cluster):
+    cluster = make_cluster(1, settings="history: keep\nlimits: {message_bytes: 32MiB}\n").start()
+    front = own_bus.front(cluster=cluster).start()
+    large, uploads = random.randbytes(10 << 20), f"{front.topic}#topic/upload/"
+    with paxledger.Client(cluster.config) as db:
+        topic = db.topic(front.topic)
+        topic.add_group("idle")
+        topic.publish_many([bytes(1 << 20)] * 12)
+        sender = own_bus.connect(zmq.REQ, front.address)
+        sender.send(large)
+        wait_until("the topic is full", lambda: "its share of the budget" in front.log_text())
+        cluster.json("lease", "revoke", next(iter(db.scan(uploads))).lease)
+        topic.purge()
+        assert stored_at(db, front, int(sender.recv())) == large
+        wait_until("the first parts are freed", lambda: db.count(uploads) == 0)
 
 
 @pytest.mark.long

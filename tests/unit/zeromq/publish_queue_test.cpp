@@ -138,7 +138,7 @@ TEST(PublishQueue, KeepsALargeMessageInItsPlaceAlsoIfItsPartsExpire) {
   queue.set_manifest(queue.awaited_upload(), "expired");
   const std::vector<Flight> refused = take_commands(queue);
   ASSERT_EQ(refused.size(), 1U);
-  queue.forget_manifest(refused[0].attempt);
+  EXPECT_EQ(queue.forget_manifest(refused[0].attempt), "expired");
   queue.on_answer(refused[0].attempt, std::nullopt);
   EXPECT_TRUE(take_commands(queue).empty());
 

@@ -88,17 +88,21 @@ SharedBytes PublishQueue::awaited_upload() const {
 void PublishQueue::set_manifest(const SharedBytes& value, std::string_view manifest) {
   for (Batch& batch : batches_) {
     if (batch.large.view().data() != value.view().data()) continue;
+    batch.manifest = manifest;
     batch.messages.clear();
     std::ignore = batch.messages.add({.topic = topic_prefix_, .value = manifest, .is_large = true});
   }
 }
 
-void PublishQueue::forget_manifest(const Attempt& attempt) {
+std::string PublishQueue::forget_manifest(const Attempt& attempt) {
   std::uint64_t end = confirmed_;
   for (Batch& batch : batches_) {
     end += batch.count;
-    if (end == attempt.end && !batch.large.empty()) batch.messages.clear();
+    if (end != attempt.end || batch.large.empty()) continue;
+    batch.messages.clear();
+    return std::exchange(batch.manifest, {});
   }
+  return {};
 }
 
 // While a batch is under way, the next one collects messages until it is full.

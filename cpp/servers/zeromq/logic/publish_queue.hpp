@@ -65,8 +65,9 @@ class PublishQueue {
   [[nodiscard]] SharedBytes awaited_upload() const;
   // Does nothing if that message is confirmed meanwhile.
   void set_manifest(const SharedBytes& value, std::string_view manifest);
-  // The cluster has lost a part of that attempt's message. Call it before on_answer().
-  void forget_manifest(const Attempt& attempt);
+  // The cluster has lost a part of that attempt's message. Call it before on_answer(). Returns the
+  // manifest, whose other parts the caller must discard, or "" if there is none.
+  [[nodiscard]] std::string forget_manifest(const Attempt& attempt);
 
   // Returns the next command to send now, if there is one.
   [[nodiscard]] std::optional<Command> next();
@@ -92,6 +93,7 @@ class PublishQueue {
   struct Batch {
     client::MessageBatch messages;  // empty while a large message has no manifest
     SharedBytes large;
+    std::string manifest;
     std::size_t count = 0;
     std::size_t bytes = 0;                                  // its share of `bytes_`
     std::vector<std::pair<std::size_t, Stored>> callbacks;  // with the index of the message

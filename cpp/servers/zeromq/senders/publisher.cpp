@@ -112,7 +112,9 @@ void Publisher::on_answer(const PublishQueue::Attempt& attempt, const client::Ou
     counter = PublishQueue::counter_in(attempt, outcome.value.view(), outcome.revision);
     services_.timeline.note(outcome.revision, services_.loop.now());
   }
-  if (outcome.reason == Reason::upload_lost) queue_.forget_manifest(attempt);
+  // The other parts would take the room that the next upload needs.
+  if (outcome.reason == Reason::upload_lost)
+    client::discard_parts(services_.client, topic_prefix_, queue_.forget_manifest(attempt));
   const std::size_t bytes_before = queue_.bytes();
   const bool was_full = backlog_.is_full();
   const std::size_t stored = queue_.on_answer(attempt, counter);
