@@ -16,9 +16,10 @@ Result<void> check_message(const kv::Publication& message) {
                                            " bytes; at most 67108864 (64 MiB) are allowed"};
   }
   if (message.delay_ms != 0 && size > kv::kStoredMessageBytesMax) {
-    return Error{ErrorCode::too_large,
-                 "the message has " + std::to_string(size) +
-                     " bytes; with a delay, it must be below 2 MiB. Publish it without a delay"};
+    return Error{ErrorCode::too_large, "the message has " + std::to_string(size) +
+                                           " bytes; with a delay, at most " +
+                                           std::to_string(kv::kStoredMessageBytesMax) +
+                                           " are allowed. Publish it without a delay"};
   }
   return {};
 }

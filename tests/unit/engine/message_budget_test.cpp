@@ -96,6 +96,18 @@ TEST_F(MessageBudget, ExplainsTheRefusalThroughAFollowerAndKeepsToIt) {
   EXPECT_EQ(execute(publication("jobs")).code, ErrorCode::ok);
 }
 
+TEST_F(MessageBudget, SaysWhetherPartsOrOtherTopicsHaveTakenTheRoom) {
+  const std::string list = kv::TopicKeys("large").parts_prefix();
+  kv::AppendWriter part;
+  part.add({list, message_});
+  const std::string body(part.messages_only());
+  for (int i = 0; i < 200 && execute(encoded(kv::Append{body})).code == ErrorCode::ok;) ++i;
+  EXPECT_NE(reply(requests_).message.find("parts of large messages"), std::string::npos);
+  fill_topic("second");
+  fill_topic("third");
+  EXPECT_NE(reply(requests_).message.find("other topics keep most of it"), std::string::npos);
+}
+
 TEST_F(MessageBudget, DoesNotSayNoEffectOfAPublishThatAnEarlierLeaderGot) {
   fill_topic("jobs");
   const NodeId asked = follower();

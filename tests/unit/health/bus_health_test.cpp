@@ -92,6 +92,8 @@ TEST_F(BusHealthTest, ATopicNearItsShareOfTheBudgetIsNamedWithWhatKeepsItsMessag
   report_.subscribers = {{.topic = "scans", .name = "s", .lag = 71}};
   EXPECT_EQ(kinds(), "topic_at_budget");
   EXPECT_THAT(health().advice, testing::EndsWith("its subscriber s is behind."));
+  topic().messages = 0;
+  EXPECT_THAT(health().advice, testing::EndsWith("large messages that are not complete."));
 }
 
 TEST_F(BusHealthTest, ABlockedGroupIsNamedWithItsRemedy) {

@@ -98,6 +98,16 @@ std::string rest_in_words(NodeLimit limit, std::uint64_t used) {
          size_in_words(limit.bytes) + " that " + node_name(limit.node) + " allows";
 }
 
+// Returns what would give the topic more room, besides a higher budget.
+std::string advice_for_budget(const kv::StateMachine& store, std::string_view topic) {
+  const kv::RunIndex::Totals own = runs_of(store, kv::TopicKeys(topic));
+  if (own.bytes < store.runs().totals().bytes / 4)
+    return "other topics keep most of it, so drain or purge those";
+  if (own.count == 0)
+    return "these are parts of large messages that do not fit, so publish smaller or fewer at once";
+  return "let its groups and subscribers catch up, purge it, set a retention";
+}
+
 }  // namespace
 
 std::optional<Publishing> Publishing::of(const kv::Operation& operation,
@@ -171,9 +181,8 @@ std::string TopicRoom::explain(Shortage shortage, const kv::Operation& operation
            "; give that node a larger disk or a higher limits.message_bytes";
   }
   return name + " has used up its share of the budget for messages: it keeps " +
-         size_in_words(disk_bytes_of(store, topic)) + ", and " + rest +
-         "; let its groups and subscribers catch up, purge it, set a retention, or raise "
-         "limits.message_bytes";
+         size_in_words(disk_bytes_of(store, topic)) + ", and " + rest + "; " +
+         advice_for_budget(store, topic) + ", or raise limits.message_bytes";
 }
 
 }  // namespace paxledger::engine

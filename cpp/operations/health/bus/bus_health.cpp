@@ -284,6 +284,7 @@ class BusAssessment {
 
   // Says who or what keeps the messages of a topic.
   [[nodiscard]] std::string holder_text(const kv::TopicStatus& topic) const {
+    if (topic.messages == 0) return ": these are parts of large messages that are not complete";
     const auto slowest = std::ranges::max_element(topic.groups, {}, &kv::GroupStatus::waiting);
     const std::uint64_t waiting = slowest == topic.groups.end() ? 0 : slowest->waiting();
     const client::SubscriberStatus* last = nullptr;
