@@ -127,7 +127,7 @@ def _restore(drill: Drill, chosen: Backup, at: Moment | None) -> None:
     drill.cluster.init(first)
     options = f"--keys ../{chosen.file}.pub" + (f" --at {at.word}" if at else "")
     drill.shell.run(f"on {first} restore ../{chosen.file} {options}")
-    _check_delays(drill, first)
+    _check_delays(drill, first, at or chosen.end)
     drill.shell.run(f"on {first} down")
     drill.cluster.grow_from(first)
     drill.model = chosen.model.successor(at or chosen.end)
@@ -166,7 +166,7 @@ def recover(drill: Drill) -> None:
     if old:
         _harm_before_recovery(drill, survivor, drill.random.choice(old))
     drill.shell.run(f"on {survivor} recover --yes")
-    _check_delays(drill, survivor)
+    _check_delays(drill, survivor, end)
     drill.shell.run(f"on {survivor} down")
     drill.cluster.grow_from(survivor)
     drill.model = drill.model.successor(end)
@@ -189,11 +189,14 @@ def _harm_before_recovery(drill: Drill, survivor: str, file: File) -> None:
         shell.run('cp intact "$harmed"')
 
 
-def _check_delays(drill: Drill, machine: str) -> None:
+def _check_delays(drill: Drill, machine: str, moment: Moment) -> None:
     """In a cluster that has just begun, no message waits for longer than its delay of a day."""
-    if json.loads(drill.shell.run(f"on {machine} topic later -o json"))["delayed"] == 0:
-        return  # The topic may not exist, and then --delayed fails.
-    for line in drill.shell.run(f"on {machine} topic later --delayed -o json").splitlines():
+    count = len(moment.facts.delayed)
+    if count == 0:
+        return  # The topic did not exist yet.
+    lines = drill.shell.run(f"on {machine} topic later --delayed -o json").splitlines()
+    expect(len(lines) == count, f"{count} messages were delayed, and now these are: {lines}")
+    for line in lines:
         hours = json.loads(line)["due_in_ms"] / 3_600_000
         expect(23 < hours <= 24, f"a message with a delay of a day is now {line}")
 
