@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -104,12 +105,22 @@ def pairs(messages):
     return [[message.revision, message.value] for message in messages]
 
 
-def check_states(topic, numbers):
-    """Each message of `fill` is where it was."""
+def check_kept(topic, numbers):
+    """The topic has what its retention keeps of `fill`. Returns all that was published."""
     published = [[n, value] for n, value in zip(numbers, ["first", *STATES], strict=True)]
     kept = published[{"count": 1, "acked": 2}.get(topic.name, 0) :]
     with topic.subscribe() as reader:
         assert pairs(take(reader, len(kept))) == kept and topic.count() == len(kept)
+    assert [(each.value, each.error) for each in topic.dead("workers")] == [("dead", "no")]
+    (delayed,) = topic.delayed()
+    assert delayed.value == "delayed" and HOUR / 2 < delayed.due_in <= HOUR
+    assert topic.publish("again", id="new") == numbers[-1]
+    return published
+
+
+def check_states(topic, numbers):
+    """Each message of `fill` is where it was."""
+    published = check_kept(topic, numbers)
     with topic.subscribe(since=0) as reader:
         assert pairs(take(reader, len(published))) == published
     with topic.subscribe(subscriber="archive") as reader:
@@ -117,13 +128,25 @@ def check_states(topic, numbers):
 
     group = topic.groups()["workers"]
     assert (group.waiting, group.held, group.delayed, group.dead) == (2, 1, 1, 1)
-    assert [(each.value, each.error) for each in topic.dead("workers")] == [("dead", "no")]
-    (delayed,) = topic.delayed()
-    assert delayed.value == "delayed" and HOUR / 2 < delayed.due_in <= HOUR
-    assert topic.publish("again", id="new") == numbers[-1]
     with topic.subscribe("workers", ordered=False) as reader:
         found = [(each.value, each.attempt) for each in work_off(reader, 2)]
     assert found == [("returned", 2), ("new", 1)]
+
+
+def check_restored_states(topic, numbers):
+    """A restore has no history, and gives the held message back to the group."""
+    published = check_kept(topic, numbers)
+    with topic.subscribe(subscriber="archive") as reader:
+        if topic.name == "acked":  # Only the history had the subscriber's next message.
+            with pytest.raises(paxledger.Pruned):
+                reader.next(WAIT)
+        else:
+            assert pairs(take(reader, len(STATES))) == published[1:]
+
+    group = topic.groups()["workers"]
+    assert (group.waiting, group.held, group.delayed, group.dead) == (3, 0, 1, 1)
+    with topic.subscribe("workers", ordered=False) as reader:
+        assert sorted(pairs(work_off(reader, 3))) == published[-3:]
 
 
 def slow_down(cluster):
@@ -171,6 +194,36 @@ def test_topics_are_converted_under_load_and_across_crashes(make_cluster, old, r
     assert not any("another state" in node.log_text() for node in cluster.nodes)
     cluster.stop()
     assert audit.main([str(cluster.data_dir)]) == 0
+
+
+def test_a_backup_in_the_middle_of_the_conversion_has_every_message(make_cluster, old, run_old):
+    """The topics before "bulk" are converted then, and "count" is not."""
+    cluster, restored = released_cluster(make_cluster, old), make_cluster(1)
+    filled = run_old(cluster, "fill").finish()
+    upgrade_nodes(cluster)
+    file, keys = cluster.root / "middle.backup", cluster.root / "cluster.pub"
+    keys.write_text(cluster.command("member", "keys").stdout)
+    slow_down(cluster)
+    leader = cluster.leader()
+    cluster.json("upgrade", "--now")
+    leader.wait_status("it converts the bulk", lambda now: now["keys"] < BULK)
+    saved = cluster.json("backup", file, "--keys", keys)
+    assert 1000 < saved["keys"] < BULK and saved["messages"] > 1000, "it has both forms"
+
+    restored.json("restore", file, "--keys", keys)
+    with client_of(restored) as db:
+        assert not [item.key for item in db.scan() if "#topic/message/" in item.key]
+        assert [each["topic"] for each in filled] == list(RETENTIONS)
+        for each in filled:
+            check_restored_states(db.topic(each["topic"]), each["numbers"])
+        bulk = db.topic("bulk")
+        assert bulk.count() == BULK
+        with bulk.subscribe("workers") as reader:
+            numbers, values = zip(*pairs(work_off(reader, BULK)), strict=True)
+        assert list(values) == [str(n) for n in range(BULK)]
+        assert bulk.publish("next") > numbers[-1]
+    with client_of(cluster) as db, db.topic("bulk").subscribe() as reader:
+        assert tuple(each.revision for each in take(reader, BULK)) == numbers
 
 
 def test_old_readers_hold_the_version_and_then_get_an_error(make_cluster, old, run_old):
@@ -244,6 +297,34 @@ def test_the_version_rises_once_old_clients_are_gone(make_cluster, old):
             member.kill()
     assert member.log_file.read_text().split()[-2:] == ["before", "meanwhile"]
     wait_newest_version(cluster)
+
+
+def test_a_new_member_waits_at_version_5_and_then_gets_its_messages(make_cluster, old, run_old):
+    """It waits for longer than its client's timeout and its own lease."""
+    cluster = released_cluster(make_cluster, old)
+    publisher = run_old(cluster, "publish")
+    publisher.wait_progress()
+    patience = scaled(2)
+    with (
+        paxledger.Client(cluster.config, timeout=patience, codec="str") as db,
+        db.topic("shop/live").subscribe("workers", ttl=patience) as member,
+    ):
+        assert member.fetch(1, timeout=2 * patience) == []
+        upgrade_nodes(cluster)
+        publisher.wait_progress()
+        assert member.fetch(1, timeout=2 * patience) == []
+        assert {node.version("cluster") for node in cluster.nodes} == {5}
+
+        with ThreadPoolExecutor(1) as thread:
+            first = thread.submit(work_off, member, 1)
+            publisher.wait_progress()
+            assert not first.done()
+            assert cluster.json("upgrade", "--now") == {"cluster_version": 6}
+            got = first.result()
+        publisher.wait_progress()
+        published = publisher.finish()
+        got += work_off(member, len(published) - 1)
+        assert pairs(got) == published and {each.attempt for each in got} == {1}
 
 
 def test_an_old_front_stores_what_it_gets_across_the_upgrade(make_cluster, old):
