@@ -99,7 +99,7 @@ Error Refusal::error() const {
       return {ErrorCode::compare_failed, "the messages before these were not published", reason};
     case Reason::client_too_old:
       return {ErrorCode::bad_request,
-              "this client is too old for the topics of this cluster; upgrade it", reason};
+              "the topics of this cluster have a newer form; upgrade this client", reason};
     default:
       return {ErrorCode::bad_request, "the command was refused", reason};
   }
