@@ -123,6 +123,7 @@ Async<Result<FeedBatch>> FeedReader::read() {
   if (query.reads_kept() && page.through <= place_) co_await calls_.sleep(kFeedRetryPause);
 
   place_ = std::max(place_, page.through);
+  if (!page.messages.empty()) has_read_any_ = true;
   FeedBatch batch{.through = place_, .pages = std::move(loaded.owners)};
   batch.messages.reserve(page.messages.size());
   for (const kv::PagedMessage& each : page.messages)
@@ -184,7 +185,9 @@ Async<Result<std::optional<FeedReader::Bridge>>> FeedReader::find_bridge(const E
                   bridge.needs_all_kept ? Cause::restore_with_all_of_backup : Cause::restore};
     co_return std::optional(bridge);
   }
-  bool misses_nothing = from >= bridge.end || bridge.needs_all_kept;
+  // A reader of all that is left may still begin later among the old messages.
+  const bool may_begin_later = !has_read_any_ && bridge.end <= began_at_;
+  bool misses_nothing = from >= bridge.end || bridge.needs_all_kept || may_begin_later;
   if (!misses_nothing && !query_.is_prefix) {
     CO_ASSIGN_OR_RETURN(
         was_quiet, co_await was_quiet_until(*background_, query_.topic, from, bridge.end, call_));

@@ -57,6 +57,7 @@ class FeedReader {
   Revision kept_through_;  // Up to here, it reads only the messages that are kept.
   Revision excused_;       // Up to here, a message that is gone is not missed.
   Revision began_at_;      // the newest revision at the start, if it begins with kSinceAll
+  bool has_read_any_ = false;
   std::optional<FeedGap> first_gap_;                // The start has found this.
   std::optional<Clock::time_point> missing_since_;  // Since then, no node has had its place.
 };
