@@ -163,10 +163,14 @@ Result<void> check_prune_spares_subscribers(client::Client& client, const kv::Mo
     names.push_back(
         fmt::format("the subscriber {} of the topic {}", escape(each.name), escape(each.topic)));
   }
+  const bool is_unknown = endangered->front().pruning == client::SubscriberStatus::Pruning::unknown;
+  const char* const advice =
+      is_unknown ? "That is unknown until an upgrade or a repair has ended; see `paxledger status`"
+                 : "Let the readers catch up, or prune less";
   return Error{ErrorCode::bad_request,
-               fmt::format("this prune may delete unread messages of {}. Let the readers catch up, "
-                           "or prune less. To give these messages up, add --accept-data-loss",
-                           fmt::join(names, ", "))};
+               fmt::format("this prune may delete unread messages of {}. {}. To give these "
+                           "messages up, add --accept-data-loss",
+                           fmt::join(names, ", "), advice)};
 }
 
 std::string seconds_cell(std::uint64_t seconds) {
