@@ -69,6 +69,11 @@ on() {
   (cd "$1" && exec paxledger "${@:2}" --timeout "${PATIENCE}s")
 }
 
+# prune_on MACHINE OPTION…: before the upgrade, only the last release can tell what its subscribers would lose.
+prune_on() {
+  PATH=$CLIENTS:$PATH on "$1" prune "${@:2}"
+}
+
 # start MACHINE [FOLDER]: runs its node as the service does.
 start() {
   launch "$1" "${2:-$PROGRAMS}/paxledgerd" --config "$PWD/$1/cluster.yaml"

@@ -76,9 +76,11 @@ def upgrade(drill: Drill) -> None:
         cluster.await_status("m1", '"cluster_version":5')
     drill.disconnect()
     drill.shell.run("CLIENTS=$PROGRAMS")
+    drill.shell.run("update_credentials m1 && start_front")  # The traffic needs it.
     drill.shell.run("on m1 upgrade --now")
     # The conversion begins now, so the first requests wait for it.
     with drill.traffic():
-        drill.connect("m1")
+        drill.shell.run("start_worker")
+        drill.bus.start_fronts()
         newest = cluster.reports()["m1"]["versions"]["program"]
         cluster.await_status("m1", f'"cluster_version":{newest}')

@@ -65,7 +65,7 @@ def prune_everything(drill: Drill, options: str = "") -> None:
 def _prune(drill: Drill, before: str, options: str = "") -> int:
     """Prune, at times while a node is down. Return the first block that is kept."""
     absent = drill.random.choice(MACHINES)
-    command = f"on {others(absent)[0]} prune --before {before} --yes -o json {options}"
+    command = f"prune_on {others(absent)[0]} --before {before} --yes -o json {options}"
     if drill.random.random() < 0.7:
         return int(json.loads(drill.shell.run(command))["first_block"])
     drill.shell.run(f"stop {absent}")
