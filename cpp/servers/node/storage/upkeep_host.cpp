@@ -203,7 +203,7 @@ void UpkeepHost::log(storage::Notice notice) {
 
 void UpkeepHost::publish(const upkeep::Status& status) {
   const std::lock_guard lock(mutex_);
-  if (status.block_bytes != status_.block_bytes) last_block_bytes_ = status.block_bytes;
+  last_block_bytes_ = status.block_bytes;
   status_ = status;
 }
 
