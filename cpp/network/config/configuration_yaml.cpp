@@ -367,10 +367,11 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   }
   const YamlSection top(
       document, root, "the configuration",
-      {"cluster",         "data_dir",    "history",    "archive_dir",     "nodes",  "nodes_version",
-       "timing",          "limits",      "ledger",     "fault_injection", "secret", "listen",
-       "cluster_version", "etcd",        "scrub",      "mirror",          "sites",  "prefer_leader",
-       "zeromq",          "zeromq_http", "local_users"});
+      {"cluster",        "data_dir",   "history",         "archive_dir", "nodes",
+       "nodes_version",  "timing",     "limits",          "ledger",      "fault_injection",
+       "secret",         "listen",     "cluster_version", "etcd",        "scrub",
+       "mirror",         "sites",      "prefer_leader",   "zeromq",      "zeromq_http",
+       "zeromq_journal", "local_users"});
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
   read_folders(document, top, configuration);

@@ -62,6 +62,23 @@ std::string yaml_node(const NodeEntry& node, const EtcdSettings& etcd) {
   return text + "}";
 }
 
+std::string yaml_zeromq_curve(const ZeromqCurve& curve) {
+  const std::string text = "{secret: " + yaml_text(curve.secret.string());
+  if (!curve.server.empty())
+    return text + ", server: " + yaml_text(curve.server.string()) + ", socket: " + curve.socket +
+           "}";
+  return text +
+         ", clients: " + (curve.clients.empty() ? "any" : yaml_text(curve.clients.string())) + "}";
+}
+
+std::string yaml_zeromq_journal(const ZeromqSettings& zeromq) {
+  std::string keys;
+  if (!zeromq.journal_dir.empty()) keys = "dir: " + yaml_text(zeromq.journal_dir.string());
+  if (zeromq.journal_bytes != 0)
+    keys += (keys.empty() ? "size: " : ", size: ") + format_size(zeromq.journal_bytes);
+  return keys.empty() ? yaml_text("") : "{" + keys + "}";
+}
+
 std::string yaml_zeromq_entry(const ZeromqEntry& entry) {
   std::string text = "{topic: " + yaml_text(entry.topic) +
                      (entry.connects ? ", connect: " : ", bind: ") +
@@ -71,7 +88,11 @@ std::string yaml_zeromq_entry(const ZeromqEntry& entry) {
   if (entry.since) {
     text += ", since: " + (entry.since == kZeromqSinceAll ? "all" : format_duration(*entry.since));
   }
-  if (entry.resend > 0) text += ", resend: " + std::to_string(entry.resend);
+  if (!entry.group.empty() || !entry.subscriber.empty())
+    text += ", resend: " + std::to_string(entry.resend);
+  if (entry.serves_workers) text += ", side: workers";
+  if (entry.worker_timeout) text += ", worker_timeout: " + format_duration(*entry.worker_timeout);
+  if (entry.curve) text += ", curve: " + yaml_zeromq_curve(*entry.curve);
   return text + (entry.insecure ? ", insecure: true}" : "}");
 }
 
@@ -138,6 +159,7 @@ Settings companion_settings(const Configuration& of) {
           {"mirror.reserve", format_size(mirror.reserve.bytes.value_or(0))},
           {"mirror.prune_early", yaml_flag(mirror.prunes_early)},
           {"zeromq", yaml_list(of.zeromq.entries, yaml_zeromq_entry)},
+          {"zeromq_journal", yaml_zeromq_journal(of.zeromq)},
           {"zeromq_http", yaml_text(of.zeromq.http ? of.zeromq.http->text() : "")}};
 }
 

@@ -1,8 +1,10 @@
 #include "network/config/zeromq_settings.hpp"
 
+#include <net/if.h>
 #include <sys/un.h>
 
 #include <algorithm>
+#include <array>
 #include <tuple>
 
 #include "base/try.hpp"
@@ -43,7 +45,7 @@ Result<ZeromqAddress> parse_zeromq_address(std::string_view text,
   std::string host_and_port(text.substr(kTcp.size()));
   if (host_and_port.starts_with("*:")) host_and_port.replace(0, 1, "0.0.0.0");
   ASSIGN_OR_RETURN(tcp, net::parse_address(host_and_port));
-  if (tcp.host == "localhost") tcp.host = "127.0.0.1";
+  if (tcp.host == "localhost" || tcp.host == "lo") tcp.host = "127.0.0.1";
   return ZeromqAddress{.tcp = std::move(tcp)};
 }
 
@@ -55,9 +57,11 @@ class EntryParser {
 
   Result<ZeromqEntry> parse(const std::filesystem::path& folder) {
     RETURN_IF_ERROR(read_names());
+    RETURN_IF_ERROR(read_curve(folder));
     RETURN_IF_ERROR(read_address(folder));
     RETURN_IF_ERROR(read_since());
     RETURN_IF_ERROR(read_resend());
+    RETURN_IF_ERROR(read_workers());
     return entry_;
   }
 
@@ -66,7 +70,11 @@ class EntryParser {
  private:
   [[nodiscard]] std::string spelled(std::string_view key) const {
     if (!has_options_) return std::string(key);
-    return key == "topic" ? "the topic" : "--" + std::string(key);
+    if (key == "topic") return "the topic";
+    std::string option = "--" + std::string(key);
+    std::ranges::replace(option, '_', '-');
+    std::ranges::replace(option, '.', '-');
+    return option;
   }
 
   Error refuse(std::string_view key, std::string message) {
@@ -84,6 +92,11 @@ class EntryParser {
                            ", expected only one of them: " + reason);
   }
 
+  Error refuse_alone(std::string_view key, const std::string& missing, const std::string& reason) {
+    return refuse(key,
+                  "found " + spelled(key) + " alone, expected also " + missing + ": " + reason);
+  }
+
   Result<void> read_names() {
     if (!text_.topic) return refuse("topic", "found no topic, expected the name of one");
     for (const auto& [key, given, name] :
@@ -98,6 +111,51 @@ class EntryParser {
     return refuse_pair("subscriber", "group",
                        "a subscriber gets all messages, and a group shares them. Give each an "
                        "address of its own");
+  }
+
+  Result<void> read_curve(const std::filesystem::path& folder) {
+    if (!text_.curve_secret && !text_.curve_clients && !text_.curve_server && !text_.curve_socket)
+      return {};
+    ZeromqCurve& curve = entry_.curve.emplace();
+    if (!text_.curve_secret) {
+      return refuse("curve", "found no " + spelled("curve.secret") +
+                                 ", expected the file with the front's secret key");
+    }
+    if (text_.curve_clients && text_.curve_server) {
+      return refuse_pair("curve.server", "curve.clients",
+                         "the front is either the CURVE server or its client");
+    }
+    if (!text_.curve_clients && !text_.curve_server) {
+      return refuse_alone("curve.secret",
+                          spelled("curve.clients") + " or " + spelled("curve.server"),
+                          "the front needs the public keys of the programs");
+    }
+    for (const auto& [key, given, path] :
+         {std::tuple{"curve.secret", &text_.curve_secret, &curve.secret},
+          std::tuple{"curve.clients", &text_.curve_clients, &curve.clients},
+          std::tuple{"curve.server", &text_.curve_server, &curve.server}}) {
+      if (!given->has_value()) continue;
+      if ((*given)->empty()) return refuse_value(key, "", "a path");
+      *path = (folder / **given).lexically_normal();
+    }
+    if (text_.curve_clients == "any") curve.clients.clear();
+    return read_curve_socket(curve);
+  }
+
+  Result<void> read_curve_socket(ZeromqCurve& curve) {
+    constexpr auto kTypes = std::to_array<std::string_view>(
+        {"PUB", "XPUB", "PUSH", "REQ", "DEALER", "SUB", "XSUB", "PULL", "REP", "ROUTER"});
+    if (text_.curve_server && !text_.curve_socket) {
+      return refuse_alone("curve.server", spelled("curve.socket"),
+                          "a CURVE client speaks first, so it must know the program's socket type");
+    }
+    if (!text_.curve_socket) return {};
+    if (!text_.curve_server) {
+      return refuse_pair("curve.socket", "curve.clients", "a client names its own socket type");
+    }
+    curve.socket = *text_.curve_socket;
+    if (std::ranges::count(kTypes, curve.socket) > 0) return {};
+    return refuse_value("curve.socket", curve.socket, "a socket type such as PUB or PULL");
   }
 
   Result<void> read_address(const std::filesystem::path& folder) {
@@ -123,11 +181,13 @@ class EntryParser {
       return refuse_value(key, given, "the address of one machine, " + example);
     }
     if (address->is_private() || entry_.insecure) return {};
+    if (entry_.curve && entry_.curve->checks_peers()) return {};
     return refuse_value(key, given,
-                        "ipc:// or a loopback address such as tcp://127.0.0.1:5577: this traffic "
-                        "has no keys, so everyone on the network could read and write the topic. " +
-                            std::string(has_options_ ? "--insecure" : "`insecure: true`") +
-                            " allows that");
+                        "ipc:// or a loopback address such as tcp://127.0.0.1:5577: this entry "
+                        "checks no keys, so everyone on the network could read and write the "
+                        "topic. Name the programs' keys in " +
+                            spelled("curve.clients") + ", or allow that with " +
+                            (has_options_ ? "--insecure" : "`insecure: true`"));
   }
 
   Result<void> read_since() {
@@ -150,19 +210,36 @@ class EntryParser {
   }
 
   Result<void> read_resend() {
+    const bool has_place = text_.group || text_.subscriber;
+    entry_.resend = has_place ? ZeromqEntry::kResendDefault : 0;
     if (!text_.resend) return {};
     const auto count = parse_count(*text_.resend);
-    // A group holds the messages to resend, and the number that it can hold is limited.
-    const std::uint64_t most = text_.group ? 10'000 : ZeromqEntry::kResendMax;
-    if (!count || *count > most) {
-      return refuse_value("resend", *text_.resend,
-                          "a number of messages from 0 to " + std::to_string(most));
+    if (!count || *count > ZeromqEntry::kResendMax) {
+      return refuse_value(
+          "resend", *text_.resend,
+          "a number of messages from 0 to " + std::to_string(ZeromqEntry::kResendMax));
     }
     entry_.resend = *count;
-    if (*count == 0 || text_.group || text_.subscriber) return {};
-    return refuse("resend", "found " + spelled("resend") + " alone, expected also " +
-                                spelled("subscriber") + " or " + spelled("group") +
-                                ": only they remember what was delivered");
+    if (*count == 0 || has_place) return {};
+    return refuse_alone("resend", spelled("subscriber") + " or " + spelled("group"),
+                        "only they remember what was delivered");
+  }
+
+  Result<void> read_workers() {
+    if (text_.side) {
+      if (*text_.side != "workers") return refuse_value("side", *text_.side, "workers");
+      if (!text_.group) return refuse_alone("side", spelled("group"), "workers share a group");
+      entry_.serves_workers = true;
+    }
+    if (!text_.worker_timeout) return {};
+    const auto timeout = config::parse_duration_or_seconds(*text_.worker_timeout);
+    if (!timeout || *timeout <= Duration::zero()) {
+      return refuse_value("worker_timeout", *text_.worker_timeout, "a duration such as 30s or 2h");
+    }
+    if (!text_.group)
+      return refuse_alone("worker_timeout", spelled("group"), "only it has workers");
+    entry_.worker_timeout = *timeout;
+    return {};
   }
 
   const ZeromqEntryText& text_;
@@ -195,6 +272,7 @@ std::vector<ZeromqEntry> zeromq_entries_here(const Configuration& configuration)
     const net::Address& tcp = entry.address.tcp;
     if (entry.connects || entry.address.is_private() || tcp.is_wildcard()) return false;
     if (!tcp.is_name()) return !net::is_local(tcp);
+    if (::if_nametoindex(tcp.host.c_str()) != 0) return false;
     // A name that cannot be looked up stays, so that the front reports it.
     const auto addresses = net::resolve(tcp);
     return addresses && std::ranges::none_of(*addresses, net::is_local);

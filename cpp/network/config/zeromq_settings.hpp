@@ -32,13 +32,28 @@ struct ZeromqAddress {
   [[nodiscard]] std::string text() const { return is_ipc() ? "ipc://" + ipc_path : tcp.tcp(); }
 };
 
+// The key files of an entry with CURVE, as absolute paths. The front reads them when it loads its
+// settings. It is the client if `server` is set, and otherwise the server.
+struct ZeromqCurve {
+  std::filesystem::path secret;   // the front's own key
+  std::filesystem::path clients;  // a public key, or a folder of them; empty admits every client
+  std::filesystem::path server;   // the public key of the program
+  std::string socket;             // with `server`: the program's socket type, such as "PUB"
+
+  bool operator==(const ZeromqCurve&) const = default;
+
+  [[nodiscard]] bool checks_peers() const { return !clients.empty() || !server.empty(); }
+};
+
 // One address of the front. No two entries of a front have the same, so it also names the entry.
 //
 // Invariants of a value that ZeromqEntryText::parse() gave:
 //  1. `topic` is a valid name. So are `group` and `subscriber`, of which at most one is set.
 //  2. `since` excludes `group`, and `resend` needs `group` or `subscriber`.
-//  3. The address is private, or `insecure` is set.
+//  3. `serves_workers` and `worker_timeout` need `group`.
+//  4. The address is private, `curve` checks its peers, or `insecure` is set.
 struct ZeromqEntry {
+  static constexpr std::uint64_t kResendDefault = 1000;  // the queue of a default socket
   static constexpr std::uint64_t kResendMax = 1'000'000;
 
   std::string topic;
@@ -48,6 +63,9 @@ struct ZeromqEntry {
   std::string subscriber;
   std::optional<Duration> since;  // how far back a reader without a stored place begins
   std::uint64_t resend = 0;       // messages that count as undelivered despite their receipts
+  bool serves_workers = false;    // DEALER and ROUTER sockets get requests here, and send none.
+  std::optional<Duration> worker_timeout;  // for a reply; without it, as long as the connection
+  std::optional<ZeromqCurve> curve;
   bool insecure = false;
 
   bool operator==(const ZeromqEntry&) const = default;
@@ -67,9 +85,15 @@ struct ZeromqEntryText {
   std::optional<std::string> subscriber;
   std::optional<std::string> since;
   std::optional<std::string> resend;
+  std::optional<std::string> side;
+  std::optional<std::string> worker_timeout;
+  std::optional<std::string> curve_secret;
+  std::optional<std::string> curve_clients;
+  std::optional<std::string> curve_server;
+  std::optional<std::string> curve_socket;
   bool insecure = false;
 
-  // A relative path of ipc:// starts at `folder`. Errors: configuration, as "found …, expected …";
+  // A relative path starts at `folder`. Errors: configuration, as "found …, expected …";
   // `wrong_key` then gets the key that is to blame.
   [[nodiscard]] Result<ZeromqEntry> parse(Source source, const std::filesystem::path& folder,
                                           std::string_view* wrong_key = nullptr) const;
@@ -77,7 +101,9 @@ struct ZeromqEntryText {
 
 struct ZeromqSettings {
   std::vector<ZeromqEntry> entries;
-  std::optional<net::Address> http;  // where the front also serves /status and /metrics
+  std::optional<net::Address> http;   // where the front also serves /status and /metrics
+  std::filesystem::path journal_dir;  // absolute; empty for the default
+  std::size_t journal_bytes = 0;      // the bound of the journal; 0 for the default
 };
 
 struct Configuration;

@@ -52,24 +52,49 @@ void use_address(YamlDocument& document, const YAML::Mark& mark, UsedAddress wan
   used.push_back(std::move(wanted));
 }
 
-std::optional<ZeromqEntry> read_zeromq_entry(YamlDocument& document, const YamlSection& section,
-                                             const std::filesystem::path& folder) {
-  ZeromqEntryText text;
-  for (const auto& [key, value] :
-       {std::pair{"topic", &text.topic}, std::pair{"bind", &text.bind},
-        std::pair{"connect", &text.connect}, std::pair{"group", &text.group},
-        std::pair{"subscriber", &text.subscriber}, std::pair{"since", &text.since},
-        std::pair{"resend", &text.resend}}) {
+using ZeromqKeys = std::initializer_list<std::pair<const char*, std::optional<std::string>*>>;
+
+void read_texts(const YamlSection& section, ZeromqKeys keys) {
+  for (const auto& [key, value] : keys) {
     // The parser of the entry would take it for a missing key.
     if (section.is_null(key)) (void)section.required(key, "a value, or no such key");
     if (section.at(key)) section.read(key, value->emplace());
   }
+}
+
+void read_zeromq_curve(YamlDocument& document, const YamlSection& entry, ZeromqEntryText& text) {
+  constexpr std::string_view kExample = "keys such as {secret: front.key_secret, clients: keys/}";
+  if (entry.is_null("curve")) (void)entry.required("curve", kExample);
+  const auto node = entry.at("curve");
+  if (!node) return;
+  const YamlSection curve(document, *node, "zeromq.curve",
+                          {"secret", "clients", "server", "socket"});
+  (void)curve.required("secret", "the file with the front's secret key");
+  read_texts(curve, {{"secret", &text.curve_secret},
+                     {"clients", &text.curve_clients},
+                     {"server", &text.curve_server},
+                     {"socket", &text.curve_socket}});
+}
+
+std::optional<ZeromqEntry> read_zeromq_entry(YamlDocument& document, const YamlSection& section,
+                                             const std::filesystem::path& folder) {
+  ZeromqEntryText text;
+  read_texts(section, {{"topic", &text.topic},
+                       {"bind", &text.bind},
+                       {"connect", &text.connect},
+                       {"group", &text.group},
+                       {"subscriber", &text.subscriber},
+                       {"since", &text.since},
+                       {"resend", &text.resend},
+                       {"side", &text.side},
+                       {"worker_timeout", &text.worker_timeout}});
+  read_zeromq_curve(document, section, text);
   section.read("insecure", text.insecure);
   if (document.failed()) return std::nullopt;
   std::string_view wrong_key;
   auto entry = text.parse(ZeromqEntryText::Source::file, folder, &wrong_key);
   if (!entry) {
-    document.fail(section.mark_of(wrong_key), entry.error().message);
+    document.fail(section.mark_of(wrong_key.substr(0, wrong_key.find('.'))), entry.error().message);
     return std::nullopt;
   }
   for (const char* key : {"topic", "group", "subscriber", "bind", "connect"}) {
@@ -100,6 +125,15 @@ void read_zeromq_http(YamlDocument& document, const YamlSection& top, Configurat
   }
 }
 
+void read_zeromq_journal(YamlDocument& document, const YamlSection& top, Configuration& target) {
+  constexpr std::uint64_t kBytesMin = std::uint64_t{1} << 20;
+  const auto node = top.at("zeromq_journal");
+  if (!node || document.failed()) return;
+  const YamlSection journal(document, *node, "zeromq_journal", {"dir", "size"});
+  target.zeromq.journal_dir = journal.read_path("dir", target.file.parent_path());
+  journal.read_size("size", target.zeromq.journal_bytes, kBytesMin, std::uint64_t{1} << 50);
+}
+
 }  // namespace
 
 void read_zeromq_section(YamlDocument& document, const YamlSection& top, Configuration& target) {
@@ -113,9 +147,9 @@ void read_zeromq_section(YamlDocument& document, const YamlSection& top, Configu
   }
   std::vector<UsedAddress> used = addresses_of_nodes(target);
   for (const YAML::Node& each : list) {
-    const YamlSection section(
-        document, each, "zeromq",
-        {"topic", "bind", "connect", "group", "subscriber", "since", "resend", "insecure"});
+    const YamlSection section(document, each, "zeromq",
+                              {"topic", "bind", "connect", "group", "subscriber", "since", "resend",
+                               "side", "worker_timeout", "curve", "insecure"});
     auto entry = read_zeromq_entry(document, section, target.file.parent_path());
     if (!entry) return;
     use_address(document, section.mark_of(entry->connects ? "connect" : "bind"),
@@ -123,6 +157,7 @@ void read_zeromq_section(YamlDocument& document, const YamlSection& top, Configu
     target.zeromq.entries.push_back(std::move(*entry));
   }
   read_zeromq_http(document, top, target, used);
+  read_zeromq_journal(document, top, target);
   // The credentials of a user may have entries too, but they say nothing about the nodes.
   if (!target.zeromq.entries.empty() && !top.at("history") && !top.at("secret")) {
     document.fail(list.Mark(),

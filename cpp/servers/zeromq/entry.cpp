@@ -1,21 +1,11 @@
 #include "servers/zeromq/entry.hpp"
 
-#include "servers/zeromq/senders/requester.hpp"
 #include "servers/zeromq/senders/sender.hpp"
-#include "servers/zeromq/subscribers/named_subscription.hpp"
-#include "servers/zeromq/subscribers/plain_subscription.hpp"
-#include "servers/zeromq/workers/pull_worker.hpp"
-#include "servers/zeromq/workers/rep_worker.hpp"
 
 namespace paxledger::zeromq {
 namespace {
 
 using zmtp::SocketType;
-
-// A REP socket can fail on a request, as the command of `paxledger work` can. A PULL socket cannot.
-constexpr std::uint32_t kRepAttemptsMax = 5;
-// A group gives out at most 50,000 messages at a time. `resend` may keep this many of them held.
-constexpr std::uint64_t kHeldForResendMax = 40'000;
 
 // The time that a stop gives to the senders (front.cpp). A front that is stopped while it waits for
 // its predecessor must still have time to store what it holds.
@@ -30,11 +20,17 @@ bool sends_unconfirmed(const Connection& connection) {
   return type == SocketType::pub || type == SocketType::xpub || type == SocketType::push;
 }
 
-bool is_on(Side side, const Connection& connection) {
+// Returns whether the socket replies to requests.
+bool is_worker(SocketType type, const config::ZeromqEntry& entry) {
+  if (type == SocketType::dealer) return entry.serves_workers;
+  return type == SocketType::rep || type == SocketType::router;
+}
+
+bool is_on(Side side, const Connection& connection, const config::ZeromqEntry& entry) {
   if (connection.role() == nullptr) return false;
   const SocketType type = connection.peer().type;
   const bool reads = type == SocketType::sub || type == SocketType::xsub ||
-                     type == SocketType::pull || type == SocketType::rep;
+                     type == SocketType::pull || is_worker(type, entry);
   return reads == (side == Side::readers);
 }
 
@@ -43,15 +39,12 @@ bool is_on(Side side, const Connection& connection) {
 Entry::Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed, Hooks hooks)
     : services_(services),
       settings_(std::move(settings)),
-      feed_(feed),
       hooks_(std::move(hooks)),
       tally_(services.loop, settings_),
       publisher_(services, tally_, settings_.topic, [this] { resume_senders(); }),
-      pull_workers_(services, tally_, settings_, 0),
-      rep_workers_(services, tally_, settings_, kRepAttemptsMax) {
-  if (!settings_.group.empty())
-    replies_ = std::make_shared<client::Replies>(services.client, settings_.topic, settings_.group);
-}
+      subscriptions_({services, tally_, settings_}, feed),
+      pull_workers_({services, tally_, settings_}),
+      requests_({services, tally_, settings_}, publisher_) {}
 
 Result<void> Entry::open(const std::filesystem::path& lock_folder,
                          std::shared_ptr<net::LocalGuard> guard) {
@@ -74,7 +67,7 @@ Result<void> Entry::open(const std::filesystem::path& lock_folder,
 void Entry::start() {
   publisher_.start();
   pull_workers_.start();
-  rep_workers_.start();
+  requests_.start();
 }
 
 // --- connections --------------------------------------------------------------------------------
@@ -108,6 +101,7 @@ std::string Entry::misfit_of(SocketType type) const {
     case SocketType::rep:
       return has_group ? "" : socket + " needs an entry with group; here, use SUB";
     case SocketType::router:
+      return settings_.serves_workers ? "" : socket + " needs an entry with `side: workers`";
     case SocketType::pair:
       return socket + " is not served; use PUB, PUSH, REQ or DEALER to send, and " +
              (has_group ? "PULL or REP" : "SUB") + " to read";
@@ -128,26 +122,16 @@ std::unique_ptr<Role> Entry::make_role(Connection& connection, int socket) {
     connection.refuse(PeerRefusal::socket_type, misfit);
     return nullptr;
   }
-  if (type == SocketType::pull &&
-      (pull_workers_.size() + 1) * settings_.resend > kHeldForResendMax) {
-    connection.refuse(PeerRefusal::too_many_connections,
-                      "the PULL sockets times `resend` may be at most 40000; lower `resend`");
-    return nullptr;
-  }
-  const Subscription::Parts parts{connection, services_, tally_, settings_, feed_};
+  if (is_worker(type, settings_)) return requests_.make_worker(connection);
   switch (type) {
     case SocketType::req:
     case SocketType::dealer:
-      return std::make_unique<Requester>(connection, services_, tally_, publisher_, replies_);
+      return requests_.make_requester(connection);
     case SocketType::sub:
     case SocketType::xsub:
-      if (settings_.subscriber.empty()) return std::make_unique<PlainSubscription>(parts);
-      return std::make_unique<NamedSubscription>(parts);
+      return subscriptions_.make_role(connection);
     case SocketType::pull:
-      return std::make_unique<PullWorker>(connection, pull_workers_, settings_.resend);
-    case SocketType::rep:
-      return std::make_unique<RepWorker>(connection, services_, tally_, rep_workers_,
-                                         hooks_.worker_silence_max);
+      return pull_workers_.make_role(connection);
     default:
       keep_order_behind_predecessor();
       return std::make_unique<Sender>(connection, tally_, publisher_);
@@ -168,8 +152,9 @@ void Entry::tick() {
   if (listener_) listener_->tick();
   if (dialer_) dialer_->tick();
   for (const auto& [id, connection] : connections_) connection->tick();
+  subscriptions_.tick();
   pull_workers_.tick();
-  rep_workers_.tick();
+  requests_.tick();
   const bool is_paused_now = is_paused();
   if (is_paused_now && !was_paused_) {
     ++tally_.counters.pauses;
@@ -189,25 +174,25 @@ void Entry::drain(Side side) {
   for (const auto& [id, connection] : connections_) {
     // A peer sends no message before it has the front's READY.
     if (connection->role() == nullptr) connection->close();
-    if (is_on(side, *connection)) connection->role()->drain();
+    if (is_on(side, *connection, settings_)) connection->role()->drain();
   }
 }
 
 void Entry::shut(Side side) {
   for (const auto& [id, connection] : connections_) {
-    if (is_on(side, *connection)) connection->shut();
+    if (is_on(side, *connection, settings_)) connection->shut();
   }
 }
 
 void Entry::reset_senders() {
   for (const auto& [id, connection] : connections_) {
-    if (is_on(Side::senders, *connection)) connection->reset();
+    if (is_on(Side::senders, *connection, settings_)) connection->reset();
   }
 }
 
 bool Entry::has_connections(Side side) const {
-  return std::ranges::any_of(connections_,
-                             [side](const auto& each) { return is_on(side, *each.second); });
+  return std::ranges::any_of(
+      connections_, [&](const auto& each) { return is_on(side, *each.second, settings_); });
 }
 
 void Entry::hand_over_if_done() {
@@ -219,8 +204,9 @@ void Entry::hand_over_if_done() {
 
 void Entry::finish() {
   connections_.clear();
+  subscriptions_.close();
   pull_workers_.close();
-  rep_workers_.close();
+  requests_.close();
   if (dialer_) dialer_->release_lock();
   if (publisher_.queue().empty()) publisher_.finish();
 }
@@ -236,6 +222,8 @@ bool Entry::is_paused() const {
 EntryReport Entry::report() const {
   EntryReport report = tally_.counters;
   report.resend = settings_.resend;
+  report.serves_workers = settings_.serves_workers;
+  report.has_curve = settings_.curve.has_value();
   for (const auto& [id, connection] : connections_) {
     if (connection->role() == nullptr) continue;
     ++report.connections[std::string(to_string(connection->peer().type))];
@@ -250,10 +238,9 @@ EntryReport Entry::report() const {
   report.buffered_bytes = queue.bytes();
   if (!queue.empty()) report.buffered_s = seconds_of(services_.loop.now() - queue.oldest());
   report.is_paused = was_paused_;
-  for (const WorkerPool* const pool : {&pull_workers_, &rep_workers_}) {
-    const std::string problem = pool->problem();
-    if (!problem.empty()) report.warnings.push_back("its workers get no messages: " + problem);
-  }
+  subscriptions_.add_to(report);
+  pull_workers_.add_to(report);
+  requests_.add_to(report);
   return report;
 }
 

@@ -4,15 +4,15 @@
 #include <map>
 
 #include "base/os/descriptor.hpp"
-#include "client/bus/replies.hpp"
 #include "network/net/sockets/local_guard.hpp"
+#include "servers/zeromq/requests/requests.hpp"
 #include "servers/zeromq/senders/publisher.hpp"
 #include "servers/zeromq/sockets/address_lock.hpp"
 #include "servers/zeromq/sockets/connection.hpp"
 #include "servers/zeromq/sockets/dialer.hpp"
 #include "servers/zeromq/sockets/listener.hpp"
-#include "servers/zeromq/subscribers/shared_feed.hpp"
-#include "servers/zeromq/workers/worker_pool.hpp"
+#include "servers/zeromq/subscribers/subscriptions.hpp"
+#include "servers/zeromq/workers/pull_workers.hpp"
 
 namespace paxledger::zeromq {
 
@@ -24,7 +24,6 @@ class Entry {
   // What an entry needs from its front.
   struct Hooks {
     std::function<bool()> has_room_for_connection;
-    Duration worker_silence_max{};
   };
 
   Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed, Hooks hooks);
@@ -65,15 +64,14 @@ class Entry {
 
   Services& services_;
   const config::ZeromqEntry settings_;
-  SharedFeed& feed_;
   const Hooks hooks_;
   Tally tally_;
   std::shared_ptr<net::LocalGuard> guard_;  // null unless the address needs one
 
   Publisher publisher_;
-  std::shared_ptr<client::Replies> replies_;  // if it has a group
-  WorkerPool pull_workers_;
-  WorkerPool rep_workers_;
+  Subscriptions subscriptions_;
+  PullWorkers pull_workers_;
+  Requests requests_;
   AddressLock address_lock_;
   // An entry has either a listener or a dialer.
   std::optional<Listener> listener_;

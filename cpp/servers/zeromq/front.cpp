@@ -75,8 +75,7 @@ Front::Front(const FrontOptions& options, net::Loop& loop, client::Client& clien
     feeds_.try_emplace(topic, services_, topic, kCacheBytes / topics.size());
   }
   const Entry::Hooks hooks{
-      .has_room_for_connection = [this] { return connection_count() < connections_max_; },
-      .worker_silence_max = options.worker_silence_max};
+      .has_room_for_connection = [this] { return connection_count() < connections_max_; }};
   for (const config::ZeromqEntry& entry : options.entries) {
     entries_.emplace_back(services_, entry, feeds_.at(entry.topic), hooks);
   }

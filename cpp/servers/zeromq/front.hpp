@@ -33,7 +33,6 @@ struct FrontOptions {
   std::filesystem::path lock_folder;
   MonitorOptions monitor;
   net::LocalUsers local_users;
-  Duration worker_silence_max = std::chrono::seconds(300);
 };
 
 // Serves until `must_stop`, which it asks ten times a second. It then finishes what it has begun,

@@ -155,7 +155,7 @@ std::vector<health::FrontReport> ask_fronts(const config::Configuration& configu
 CompanionKind zeromq_front_kind() {
   return {.prefix = "zeromq.",
           .label = kZeromqLabel,
-          .keys = {"zeromq", "zeromq_http", "local_users"},
+          .keys = {"zeromq", "zeromq_http", "zeromq_journal", "local_users"},
           .describe = describe_zeromq,
           .holding = CompanionKind::Holding{.check_is_wanted = check_has_zeromq,
                                             .answers = front_answers,

@@ -253,7 +253,7 @@ Outdated find_outdated(const Configuration& configuration, const std::vector<Nod
     return !keys->empty();
   };
   const auto is_for_nodes = [](const std::string& key) {
-    return !is_in_section(key, {"etcd", "nodes.etcd", "zeromq", "zeromq_http"});
+    return !is_in_section(key, {"etcd", "nodes.etcd", "zeromq", "zeromq_http", "zeromq_journal"});
   };
   for (const NodeId node : configuration.nodes_here()) {
     const storage::DirectoryPaths paths{configuration.node_directory(node).string()};

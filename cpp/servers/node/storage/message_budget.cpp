@@ -53,16 +53,20 @@ SharedDisk SharedDisk::measure(const config::Configuration& configuration, NodeI
 
 std::uint64_t message_budget(const config::Configuration& configuration, const SharedDisk& disk) {
   constexpr std::uint64_t kMebibyte = 1 << 20;
-  // The largest message then fits. On a smaller disk, the reserve stops the writes first.
+  // The largest message then fits. A small disk gives at most half, so that a runaway topic still
+  // stops before the reserve does.
   constexpr std::uint64_t kDefaultMin = 256 * kMebibyte;
   const std::uint64_t named = configuration.service.message_bytes;
   const std::uint64_t reserve = configuration.service.disk_reserve.on_disk_of(disk.capacity_bytes);
   const std::uint64_t own = (disk.usable_bytes - std::min(disk.usable_bytes, reserve)) / disk.nodes;
   const std::uint64_t quarter = own / 4 / kMebibyte * kMebibyte;
+  const std::uint64_t default_budget =
+      disk.capacity_bytes == 0 ? kDefaultMin
+                               : std::max({quarter, std::min(kDefaultMin, 2 * quarter), kMebibyte});
   // A restore takes whatever the disk holds: its backlog may be from a larger cluster.
   if (configuration.is_incomplete() && disk.capacity_bytes != 0)
     return std::max({named, 3 * quarter, kMebibyte});
-  return named != 0 ? named : std::max(quarter, kDefaultMin);
+  return named != 0 ? named : default_budget;
 }
 
 }  // namespace paxledger::node

@@ -22,9 +22,13 @@ void each_entry_field(auto& entry, const auto& field) {
   field("group", entry.group);
   field("subscriber", entry.subscriber);
   field("resend", entry.resend);
+  field("serves_workers", entry.serves_workers);
+  field("curve", entry.has_curve);
   field("state", entry.state);
   field("connections", entry.connections);
   field("waiting_readers", entry.waiting_readers);
+  field("lost_links", entry.lost_links);
+  field("circles", entry.circles);
   field("stored", entry.stored);
   field("delivered", entry.delivered);
   field("lag_s", entry.lag_s);
@@ -33,6 +37,7 @@ void each_entry_field(auto& entry, const auto& field) {
   field("buffered_s", entry.buffered_s);
   field("paused", entry.is_paused);
   field("pauses", entry.pauses);
+  field("damaged_messages", entry.damaged_messages);
   field("refused_messages", entry.refused_messages);
   field("refused_message_age_s", entry.refused_message_age_s);
   field("refused_peers", entry.refused_peers);
@@ -50,6 +55,12 @@ void each_report_field(auto& report, const auto& field) {
   field("stalled", report.is_stalled);
   field("report_age_s", report.age_s);
   field("cluster_problem", report.cluster_problem);
+  field("journal_dir", report.journal_dir);
+  field("journal_bytes", report.journal_bytes);
+  field("journal_bytes_max", report.journal_bytes_max);
+  field("journal_problem", report.journal_problem);
+  field("reloads", report.reloads);
+  field("reload_problem", report.reload_problem);
   field("entries", report.entries);
 }
 

@@ -38,26 +38,29 @@ inline constexpr auto kMessageRefusalNames =
 enum class PeerRefusal : std::uint8_t {
   not_zmtp,     // HTTP, random bytes, ZMTP 1 or 2, or a later breach of the protocol
   no_greeting,  // within the time for the handshake
-  mechanism,    // CURVE or PLAIN
-  socket_type,  // PAIR, ROUTER, or a reader that does not fit the entry
+  mechanism,    // not that of the entry
+  socket_type,  // PAIR, or a socket that does not fit the entry
   too_many_prefixes,
   too_many_connections,
   silent_worker,
   local_user,  // The program runs as a user of this machine who is not admitted.
+  wrong_key,   // The CURVE handshake has failed, or the program's key is not admitted.
+  heartbeat,   // The time to live of its last PING has passed.
 };
 inline constexpr auto kPeerRefusalNames = std::to_array<std::string_view>(
     {"not_zmtp", "no_greeting", "mechanism", "socket_type", "too_many_prefixes",
-     "too_many_connections", "silent_worker", "local_user"});
+     "too_many_connections", "silent_worker", "local_user", "wrong_key", "heartbeat"});
 
 enum class EntryState : std::uint8_t {
   listening,
   connecting,  // The program that should have bound the address does not answer.
   connected,
   standby,  // Another front holds the lock of this `connect` entry.
+  removed,  // The settings no longer have the entry, but its journal has messages to store.
   unknown,  // A later release has sent a state that this one lacks.
 };
-inline constexpr auto kEntryStateNames =
-    std::to_array<std::string_view>({"listening", "connecting", "connected", "standby", "unknown"});
+inline constexpr auto kEntryStateNames = std::to_array<std::string_view>(
+    {"listening", "connecting", "connected", "standby", "removed", "unknown"});
 
 [[nodiscard]] constexpr std::string_view to_string(MessageRefusal reason) {
   return kMessageRefusalNames.at(static_cast<std::size_t>(reason));
@@ -75,10 +78,15 @@ struct EntryReport {
   std::string group;
   std::string subscriber;
   std::uint64_t resend = 0;
+  bool serves_workers = false;
+  bool has_curve = false;
   EntryState state = EntryState::listening;
 
   Counts connections;                 // by the peer's socket type, such as "PUB"
   std::uint64_t waiting_readers = 0;  // connected, while another reader has the subscriber
+  std::uint64_t lost_links = 0;  // readers that were given up, because their machine was silent
+  // How many connections of readers in a row have ended without finishing a message.
+  std::uint64_t circles = 0;
 
   std::uint64_t stored = 0;     // messages that the cluster has confirmed
   std::uint64_t delivered = 0;  // messages that were sent to readers, once for each reader
@@ -88,8 +96,9 @@ struct EntryReport {
   std::uint64_t buffered_messages = 0;  // read, and not yet confirmed by the cluster
   std::uint64_t buffered_bytes = 0;     // of these messages
   double buffered_s = 0;                // how long the oldest of these bytes has waited
-  bool is_paused = false;               // The front does not read, because its buffer is full.
+  bool is_paused = false;               // The front does not read, because its journal is full.
   std::uint64_t pauses = 0;             // how often is_paused became true
+  std::uint64_t damaged_messages = 0;   // that the journal had, and could not read again
 
   Counts refused_messages;  // by MessageRefusal
   Counts refused_peers;     // by PeerRefusal
@@ -124,6 +133,17 @@ struct Report {
   std::vector<EntryReport> entries;
   // Why the cluster takes no writes of this front now, such as "no majority"; empty if it does.
   std::string cluster_problem;
+
+  // The folder that keeps the buffered messages. It is empty for a front of 0.6.0, which has the
+  // only copy of them in its memory.
+  std::string journal_dir;
+  std::uint64_t journal_bytes = 0;      // that its files take
+  std::uint64_t journal_bytes_max = 0;  // its bound
+  std::string journal_problem;          // why it takes no messages, or what is damaged; or empty
+
+  // How often the front has read its settings again, with or without success.
+  std::uint64_t reloads = 0;
+  std::string reload_problem;  // why the last of these has changed nothing; empty after a success
 
   // The Monitor sets these three.
   double uptime_s = 0;

@@ -56,6 +56,11 @@ class Connection final : private net::Loop::Watcher {
   [[nodiscard]] Role* role() const { return role_.get(); }
   [[nodiscard]] const zmtp::Peer& peer() const { return decoder_.peer(); }
 
+  // Returns the socket, for questions to the kernel. Precondition: is_open().
+  [[nodiscard]] int descriptor() const { return socket_.get(); }
+  // Returns whether the peer has sent a PING.
+  [[nodiscard]] bool has_heartbeats() const { return has_heartbeats_; }
+
   [[nodiscard]] bool is_open() const { return socket_.is_open(); }
   [[nodiscard]] bool can_write() const { return is_open() && can_write_; }
   [[nodiscard]] std::size_t output_bytes() const { return output_.size(); }

@@ -204,6 +204,7 @@ Event Decoder::read_ready(std::string_view properties) {
     const auto value = name ? take_sized(properties, 4) : std::nullopt;
     if (!name || !value) return fail(Failure::malformed);
     if (lower_ascii(*name) == "socket-type") type_name = value;
+    if (lower_ascii(*name) == "identity") peer_.routing_id = *value;
   }
   if (!type_name) return fail(Failure::malformed);
   const std::optional<SocketType> type = parse_socket_type(*type_name);

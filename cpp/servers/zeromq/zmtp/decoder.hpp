@@ -48,6 +48,7 @@ enum class Failure : std::uint8_t {
 struct Peer {
   SocketType type = SocketType::pair;
   bool has_commands = false;  // The peer speaks version 3.1 or later.
+  std::string routing_id;     // ZMQ_ROUTING_ID; empty if the program has set none
 };
 
 class Decoder {

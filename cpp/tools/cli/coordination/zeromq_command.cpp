@@ -20,7 +20,7 @@ struct ZeromqArguments {
   std::string http;
   std::string token_file;
   std::vector<std::string> local_users;
-  Duration worker_timeout = zeromq::FrontOptions().worker_silence_max;
+  Duration worker_timeout{};  // for entries that name none; 0 for no limit
   std::int32_t parent = 0;
 };
 
@@ -70,7 +70,10 @@ Result<ExitCode> run_zeromq(const CommonOptions& options, const ZeromqArguments&
   const bool has_own_entry = arguments.entry.topic.has_value();
   ASSIGN_OR_RETURN(front,
                    has_own_entry ? front_of_options(arguments) : front_of_file(options, arguments));
-  front.worker_silence_max = arguments.worker_timeout;
+  for (config::ZeromqEntry& entry : front.entries) {
+    if (entry.worker_timeout || arguments.worker_timeout == Duration::zero()) continue;
+    entry.worker_timeout = arguments.worker_timeout;
+  }
   ASSIGN_OR_RETURN(cluster,
                    terminal::find_cluster(
                        options, has_own_entry ? terminal::read_configuration : read_as_front_user));
@@ -106,8 +109,15 @@ void add_entry_options(Command& command, config::ZeromqEntryText& entry) {
   add("--since", entry.since, "A SUB socket without a place begins so far back: 10m, or all")
       .shown_as("DURATION")
       .check(problem_of_since);
-  add("--resend", entry.resend, "After a reader has gone, send so many of its messages again")
+  add("--resend", entry.resend, "After a reader has gone, send this many of its messages again")
       .shown_as("COUNT");
+  add("--side", entry.side, "With `workers`, DEALER and ROUTER sockets get the requests");
+  add("--curve-secret", entry.curve_secret, "Use CURVE, with this secret key").shown_as("FILE");
+  add("--curve-clients", entry.curve_clients, "Admit the public keys in this file or folder")
+      .shown_as("PATH");
+  add("--curve-server", entry.curve_server, "Be the CURVE client of the program with this key")
+      .shown_as("FILE");
+  add("--curve-socket", entry.curve_socket, "The socket type of that program").shown_as("TYPE");
   add("--insecure", entry.insecure, "Allow an address off loopback, which has no authentication");
 }
 
@@ -119,7 +129,7 @@ void add_zeromq_command(CommandLine& line) {
                               run_zeromq, arguments);
   add_entry_options(command, arguments->entry);
   command.option("--worker-timeout", arguments->worker_timeout,
-                 "Disconnect a REP socket that has not replied within this time");
+                 "Disconnect a worker that has not replied within this time");
   terminal::add_local_users_option(command, arguments->local_users);
   command.option("--http", arguments->http, "Serve /status and /metrics here")
       .shown_as("HOST:PORT");

@@ -1,4 +1,4 @@
-#include "servers/zeromq/workers/rep_worker.hpp"
+#include "servers/zeromq/requests/rep_worker.hpp"
 
 #include "core/recipes/frames.hpp"
 #include "servers/zeromq/senders/sender.hpp"

@@ -1,4 +1,4 @@
-#include "servers/zeromq/senders/requester.hpp"
+#include "servers/zeromq/requests/requester.hpp"
 
 #include <array>
 
