@@ -40,13 +40,15 @@ std::string own_greeting() {
 }  // namespace
 
 Connection::Connection(net::Loop& loop, Tally& tally, LargeInputs& large_inputs,
-                       os::Descriptor socket, MakeRole make_role, std::function<void()> closed)
+                       os::Descriptor socket, MakeRole make_role, std::function<void()> closed,
+                       std::shared_ptr<const curve::Keys> keys)
     : loop_(loop),
       tally_(tally),
       large_inputs_(large_inputs),
       socket_(std::move(socket)),
       make_role_(std::move(make_role)),
       closed_(std::move(closed)),
+      keys_(std::move(keys)),
       opened_at_(loop.now()),
       decoder_(kDecoderLimits) {
   tune_connection(socket_);
@@ -61,6 +63,10 @@ Connection::~Connection() {
 
 std::size_t Connection::held_bytes() const {
   return decoder_.held_bytes() + (role_ ? role_->held_bytes() : 0);
+}
+
+bool Connection::is_admitted_by(const curve::Keys* keys) const {
+  return keys == nullptr && !keys_;
 }
 
 void Connection::on_ready(net::Selector::Events events) {
@@ -124,6 +130,7 @@ void Connection::handle(zmtp::Event event) {
 }
 
 void Connection::complete_handshake() {
+  if (keys_) return refuse(PeerRefusal::mechanism, "the entry takes only sockets with CURVE");
   zmtp::append_ready(out(), zmtp::counterpart_of(peer().type));
   role_ = make_role_(*this);
   invariant(role_ || !is_open(), "a peer gets a role, or is refused");

@@ -14,6 +14,7 @@
 
 #include "base/os/descriptor.hpp"
 #include "servers/zeromq/callbacks.hpp"
+#include "servers/zeromq/curve/keys.hpp"
 #include "servers/zeromq/sockets/large_inputs.hpp"
 #include "servers/zeromq/sockets/output_queue.hpp"
 #include "servers/zeromq/sockets/role.hpp"
@@ -26,9 +27,11 @@ class Connection final : private net::Loop::Watcher {
   // Returns the role for the peer of a connection, or null after it has called refuse().
   using MakeRole = std::function<std::unique_ptr<Role>(Connection&)>;
 
-  // `closed` runs once, in a later step of the loop. It may destroy the connection.
+  // `closed` runs once, in a later step of the loop. It may destroy the connection. With `keys`,
+  // the connection uses CURVE.
   Connection(net::Loop& loop, Tally& tally, LargeInputs& large_inputs, os::Descriptor socket,
-             MakeRole make_role, std::function<void()> closed);
+             MakeRole make_role, std::function<void()> closed,
+             std::shared_ptr<const curve::Keys> keys = nullptr);
   ~Connection() override;
 
   // Returns the string to which a role appends small output.
@@ -55,6 +58,10 @@ class Connection final : private net::Loop::Watcher {
   // Both are null or unset until the handshake is complete.
   [[nodiscard]] Role* role() const { return role_.get(); }
   [[nodiscard]] const zmtp::Peer& peer() const { return decoder_.peer(); }
+
+  // Returns whether the peer may stay when its entry gets these keys; null stands for none. A
+  // handshake that has begun with other keys may not.
+  [[nodiscard]] bool is_admitted_by(const curve::Keys* keys) const;
 
   // Returns the socket, for questions to the kernel. Precondition: is_open().
   [[nodiscard]] int descriptor() const { return socket_.get(); }
@@ -90,6 +97,7 @@ class Connection final : private net::Loop::Watcher {
   os::Descriptor socket_;
   const MakeRole make_role_;
   const std::function<void()> closed_;
+  const std::shared_ptr<const curve::Keys> keys_;
   const Instant opened_at_;
   Callbacks callbacks_{loop_};
 
