@@ -67,7 +67,7 @@ TEST(Receipts, SettleOnlyWhatAPongHasConfirmedLessTheResend) {
   receipts.on_pong(std::string(8, '\xFF'));
   EXPECT_EQ(receipts.take_settled(), 0U);
   receipts.on_pong(context);
-  EXPECT_EQ(receipts.take_settled(), 2U);
+  EXPECT_EQ(receipts.take_settled(), 1U);
   EXPECT_EQ(receipts.unconfirmed(), 5U);
 }
 

@@ -66,10 +66,10 @@ in_port_t split_for_diag(const SocketAddress& address, void* host) {
   return ipv4->sin_port;
 }
 
-// Returns the owner of the TCP socket that has the address `own`, and is connected to `other`. For
+// Returns the TCP socket that has the address `own`, and is connected to `other`. For
 // a socket that listens, `other` is all zeros. An IPv4 address and its IPv6 form find the same
 // socket.
-Result<uid_t> owner_of_tcp_socket(const SocketAddress& own, const SocketAddress& other) {
+Result<TcpSocketFacts> find_tcp_socket(const SocketAddress& own, const SocketAddress& other) {
   DiagRequest request{};
   request.header.nlmsg_len = sizeof request;
   request.header.nlmsg_type = SOCK_DIAG_BY_FAMILY;
@@ -87,7 +87,7 @@ Result<uid_t> owner_of_tcp_socket(const SocketAddress& own, const SocketAddress&
   if (reply.body.id.idiag_dport != id.idiag_dport) return diag_failure(ENOENT);
   // A socket that its process has closed has no inode, and may have the uid of root.
   if (reply.body.idiag_inode == 0) return diag_failure(ENOTCONN);
-  return reply.body.idiag_uid;
+  return TcpSocketFacts{reply.body.idiag_uid, reply.body.idiag_inode, reply.body.idiag_rqueue};
 }
 
 std::optional<uid_t> owner_of_unix_peer(int connection) {
@@ -99,14 +99,21 @@ std::optional<uid_t> owner_of_unix_peer(int connection) {
 
 }  // namespace
 
-std::optional<uid_t> owner_of_peer(int connection) {
+std::optional<TcpSocketFacts> tcp_socket_of_peer(int connection) {
   SocketAddress here{.length = sizeof(sockaddr_storage)};
   SocketAddress there{.length = sizeof(sockaddr_storage)};
   if (::getsockname(connection, here.raw(), &here.length) != 0) return std::nullopt;
-  if (here.storage.ss_family == AF_UNIX) return owner_of_unix_peer(connection);
   if (::getpeername(connection, there.raw(), &there.length) != 0) return std::nullopt;
-  const Result<uid_t> owner = owner_of_tcp_socket(there, here);
-  return owner ? std::optional(*owner) : std::nullopt;
+  const Result<TcpSocketFacts> socket = find_tcp_socket(there, here);
+  return socket ? std::optional(*socket) : std::nullopt;
+}
+
+std::optional<uid_t> owner_of_peer(int connection) {
+  SocketAddress here{.length = sizeof(sockaddr_storage)};
+  if (::getsockname(connection, here.raw(), &here.length) != 0) return std::nullopt;
+  if (here.storage.ss_family == AF_UNIX) return owner_of_unix_peer(connection);
+  const std::optional<TcpSocketFacts> socket = tcp_socket_of_peer(connection);
+  return socket ? std::optional(socket->owner) : std::nullopt;
 }
 
 Result<void> check_kernel_tells_owners() {
@@ -118,8 +125,8 @@ Result<void> check_kernel_tells_owners() {
     return Error{ErrorCode::io,
                  "cannot listen on 127.0.0.1: " + std::generic_category().message(errno)};
   }
-  ASSIGN_OR_RETURN(owner, owner_of_tcp_socket(address, SocketAddress()));
-  if (owner == ::geteuid()) return {};
+  ASSIGN_OR_RETURN(socket, find_tcp_socket(address, SocketAddress()));
+  if (socket.owner == ::geteuid()) return {};
   return Error{ErrorCode::io, "sock_diag gives a wrong user"};
 }
 

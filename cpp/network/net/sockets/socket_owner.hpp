@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <cstdint>
 #include <optional>
 
 #include "base/result.hpp"
@@ -13,6 +14,15 @@ namespace paxledger::net {
 // nothing if no process of this network namespace holds that socket, or if the kernel does not
 // tell. Does not block. Any thread may call it.
 [[nodiscard]] std::optional<uid_t> owner_of_peer(int connection);
+
+// A TCP socket of this network namespace.
+struct TcpSocketFacts {
+  uid_t owner = 0;
+  std::uint64_t inode = 0;
+  std::uint64_t unread_bytes = 0;  // received, and not read by its process
+};
+// Returns the socket at the other end of a TCP connection, under the same conditions.
+[[nodiscard]] std::optional<TcpSocketFacts> tcp_socket_of_peer(int connection);
 
 // Tries that on a socket of this process. Errors: io, with the reason alone.
 [[nodiscard]] Result<void> check_kernel_tells_owners();
