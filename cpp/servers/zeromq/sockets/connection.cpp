@@ -138,7 +138,7 @@ void Connection::complete_handshake() {
 
 void Connection::answer_ping(std::string_view context) {
   has_heartbeats_ = true;
-  if (output_.size() < kPongBacklogMax) zmtp::append_pong(out(), context);
+  if (!is_inside_output_ && output_.size() < kPongBacklogMax) zmtp::append_pong(out(), context);
 }
 
 void Connection::refuse_bytes() {
@@ -179,6 +179,11 @@ std::string& Connection::out() {
 void Connection::send(SharedBytes bytes) {
   wake();
   output_.append(std::move(bytes));
+}
+
+void Connection::send_part(std::string_view messages, std::size_t offset, std::size_t count) {
+  out() += messages.substr(offset, count);
+  is_inside_output_ = offset + count < messages.size();
 }
 
 void Connection::wake() {
@@ -255,7 +260,8 @@ void Connection::tick() {
     return refuse(PeerRefusal::no_greeting, "the program has sent no greeting within 10 s");
   }
   // The PINGs of a paused sender are not read. It would hang up if it heard nothing.
-  if (is_paused_ && has_heartbeats_ && output_.empty()) zmtp::append_pong(out(), {});
+  if (is_paused_ && has_heartbeats_ && output_.empty() && !is_inside_output_)
+    zmtp::append_pong(out(), {});
   if (wants_shut_ && can_write_) wake();
   resume();
   role_->tick(loop_.now());

@@ -37,6 +37,9 @@ class Connection final : private net::Loop::Watcher {
   // Returns the string to which a role appends small output.
   [[nodiscard]] std::string& out();
   void send(SharedBytes bytes);
+  // Copies `count` bytes of whole messages into the output. The calls for `messages` must cover
+  // them in order, with no other output in between.
+  void send_part(std::string_view messages, std::size_t offset, std::size_t count);
   // Calls Role::on_output_empty() at the end of this turn, or when the output has been written.
   void wake();
   // Continues to read, if the role accepts input again.
@@ -108,6 +111,7 @@ class Connection final : private net::Loop::Watcher {
   Instant resumed_at_;
   std::optional<Instant> shut_at_;
   bool has_greeted_ = false;
+  bool is_inside_output_ = false;
   bool is_paused_ = false;
   bool is_flush_due_ = false;
   bool can_write_ = true;

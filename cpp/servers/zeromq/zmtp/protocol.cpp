@@ -96,6 +96,11 @@ void append_subscription(std::string& out, std::string_view prefix, bool as_comm
   append_frame(out, std::string(1, '\1').append(prefix), false);
 }
 
+void append_cancel(std::string& out, std::string_view prefix, bool as_command) {
+  if (as_command) return append_command(out, "CANCEL", prefix);
+  append_frame(out, std::string(1, '\0').append(prefix), false);
+}
+
 void append_ping(std::string& out, std::string_view context) {
   invariant(context.size() <= kContextBytesMax, "the context of a PING is short");
   const std::string no_time_to_live(2, '\0');

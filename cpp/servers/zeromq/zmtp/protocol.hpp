@@ -59,6 +59,7 @@ void append_frame(std::string& out, std::string_view body, bool has_more);
 void append_message(std::string& out, Frames frames);
 // Appends a subscription in the form of version 3.1, or else in that of 3.0.
 void append_subscription(std::string& out, std::string_view prefix, bool as_command);
+void append_cancel(std::string& out, std::string_view prefix, bool as_command);
 
 // Precondition of both: the context has at most kContextBytesMax, and the peer speaks version 3.1.
 void append_ping(std::string& out, std::string_view context);
