@@ -20,10 +20,12 @@ target_link_libraries(paxledger_echo PRIVATE paxledger_options paxledger::zmq)
 set_target_properties(paxledger_echo PROPERTIES RUNTIME_OUTPUT_DIRECTORY
                       ${PROJECT_BINARY_DIR}/bench)
 
-# For bench/zeromq.py.
+# For bench/zeromq.py and bench/zeromq_overload.py.
 add_executable(paxledger_zeromq_load EXCLUDE_FROM_ALL zeromq_load.cpp)
 target_link_libraries(paxledger_zeromq_load PRIVATE paxledger_options paxledger::zmq)
+add_executable(paxledger_zeromq_overload EXCLUDE_FROM_ALL zeromq_overload.cpp)
+target_link_libraries(paxledger_zeromq_overload PRIVATE paxledger_options paxledger::zmq)
 add_executable(paxledger_client_load EXCLUDE_FROM_ALL client_load.cpp)
 target_link_libraries(paxledger_client_load PRIVATE paxledger_options client_library)
-set_target_properties(paxledger_zeromq_load paxledger_client_load PROPERTIES
-                      RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bench)
+set_target_properties(paxledger_zeromq_load paxledger_zeromq_overload paxledger_client_load
+                      PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bench)

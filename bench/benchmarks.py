@@ -391,6 +391,10 @@ ZEROMQ = Benchmark(
     "the ZeroMQ front, with programs in C++",
     (
         Part("flood", "zeromq.flood", "PUSH to a subscriber, against NATS and zmq_proxy", "nats"),
+        Part("curve", "zeromq.curve", "the same flood with CURVE, and without"),
+        Part("workers", "zeromq.workers", "PUSH to four PULL workers, against Kafka", "kafka"),
+        Part("burst", "zeromq_overload.burst", "what is kept of PUB while the nodes are down"),
+        Part("crowds", "zeromq_overload.crowds", "memory and losses with many large messages"),
         Part("requests", "zeromq.requests", "a publish by REQ; a request and its reply", "library"),
         Part("subscribers", "zeromq.subscribers", "what many subscribers cost the nodes"),
         Part("backlog", "zeromq.backlog", "a node's memory with a long backlog"),
@@ -399,14 +403,19 @@ ZEROMQ = Benchmark(
     (
         ROUNDS,
         Option("--messages", positive, 200_000, "of a flood; many subscribers get half", tiny=2000),
+        Option("--jobs", positive, 500_000, "messages of `workers`", tiny=2000),
+        Option("--burst", positive, 600_000, "messages of `burst`", tiny=2000),
+        Option(
+            "--crowd", positive, 500, "readers of `crowds`; it has half as many senders", tiny=10
+        ),
         Option("--requests", positive, 2000, "calls in turn, and steady messages", tiny=20),
         Option("--readers", positive, 100, "subscribers of `subscribers` and `stalled`", tiny=3),
         Option("--backlog", positive, 1_000_000, "messages of the longer backlog", tiny=5000),
     ),
     needs="programs zeromq",
     objection=lambda options: (
-        "--messages and --backlog must be at least 10"
-        if min(options.messages, options.backlog) < 10
+        "--messages, --crowd and --backlog must be at least 10"
+        if min(options.messages, options.crowd, options.backlog) < 10
         else None
     ),
 )

@@ -269,6 +269,36 @@ TABLES = (
         ),
     ),
     Table(
+        "zeromq-curve",
+        "zeromq",
+        (Row("messages per second in a flood of 200,000 with CURVE", "without"),),
+    ),
+    Table(
+        "zeromq-workers",
+        "zeromq",
+        (Row("500,000 jobs from PUSH to 4 PULL workers, per second", "Kafka"),),
+    ),
+    Table(
+        "zeromq-burst",
+        "zeromq",
+        (
+            Row(
+                "kept of a PUB burst of 600,000 at 200,000 a second, %",
+                "zmq_proxy",
+                shows_range=True,
+            ),
+        ),
+    ),
+    Table(
+        "zeromq-crowds",
+        "zeromq",
+        tuple(
+            Row(f"{crowd} of 2 MB: {figure}", shows_range=True)
+            for crowd in ("500 stalled readers", "250 senders")
+            for figure in ("peak memory of the front, MiB", "lost messages")
+        ),
+    ),
+    Table(
         "zeromq-requests",
         "zeromq",
         (

@@ -1,6 +1,7 @@
 // What the loads in C++ share: options, numbered messages, and the steps of bench/native_load.py.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -35,6 +36,12 @@ constexpr std::chrono::seconds kPatience(60);  // A load fails if nothing arrive
 class Options {
  public:
   explicit Options(std::vector<std::string> words) : words_(std::move(words)) {}
+
+  [[nodiscard]] bool has(const std::string& name) const {
+    const std::string prefix = "--" + name + "=";
+    return std::ranges::any_of(words_,
+                               [&](const std::string& word) { return word.starts_with(prefix); });
+  }
 
   [[nodiscard]] std::string text(const std::string& name) const {
     const std::string prefix = "--" + name + "=";
@@ -106,14 +113,24 @@ class Sequence {
   std::uint64_t last_ = 0;
 };
 
-// Waits for its turn, does the work, and prints the seconds that it took.
-inline void step(const std::function<void()>& work) {
+inline void await_turn() {
   std::cout << "ready\n" << std::flush;
   std::string line;
   if (!std::getline(std::cin, line)) fail("the input has ended");
+}
+
+// Waits for its turn, does the work, and prints the seconds that it took.
+inline void step(const std::function<void()>& work) {
+  await_turn();
   const auto began = Clock::now();
   work();
   std::cout << Seconds(Clock::now() - began).count() << "\n" << std::flush;
+}
+
+// Waits for its turn, does the work, and prints the count that it returns.
+inline void counted_step(const std::function<std::uint64_t()>& work) {
+  await_turn();
+  std::cout << work() << "\n" << std::flush;
 }
 
 // Passes the messages 1, 2, 3, … to a blocking call: --warm-up of them, and in a step --messages.

@@ -1,8 +1,9 @@
 """Run a load that is a program in C++, Java or Go, one step at a time.
 
 The program connects and warms up. Before each step it prints `ready`, and waits for a line. After
-the step it prints the seconds that it took. Between the steps, the benchmark can therefore read the
-processor time and the memory of the servers. A program that misses a message exits with 1.
+the step it prints the seconds that it took, or a count. Between the steps, the benchmark can
+therefore read the processor time and the memory of the servers. A program that misses a message
+exits with 1, unless it counts the lost ones.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from pathlib import Path
 from results import ROOT
 
 ZEROMQ_LOAD = ROOT / "build/release/bench/paxledger_zeromq_load"
+ZEROMQ_OVERLOAD = ROOT / "build/release/bench/paxledger_zeromq_overload"
 CLIENT_LOAD = ROOT / "build/release/bench/paxledger_client_load"
 KAFKA_PRODUCER = ROOT / "build/bench/kafka/producer"
 NATS_LOAD = ROOT / "build/bench/nats_load"
@@ -37,15 +39,28 @@ class NativeLoad:
         assert self._process.stdout
         return str(self._process.stdout.readline()).strip()
 
-    def step(self) -> float:
-        """Run the next step, and return its seconds."""
+    def begin_step(self) -> None:
+        """Start the next step, and do not wait for it."""
         assert self._process.stdin
-        if self._next_line == "ready":
-            print(file=self._process.stdin, flush=True)
-            if seconds := self._read():
-                self._next_line = self._read()
-                return float(seconds)
-        raise RuntimeError(f"{self._process.args!r} has ended with {self._process.wait()}")
+        if self._next_line != "ready":
+            raise self._failure()
+        print(file=self._process.stdin, flush=True)
+
+    def end_step(self) -> float:
+        """Wait for the end of the step, and return the number that it prints."""
+        number = self._read()
+        if not number:
+            raise self._failure()
+        self._next_line = self._read()
+        return float(number)
+
+    def step(self) -> float:
+        """Run the next step, and return its seconds, or its count."""
+        self.begin_step()
+        return self.end_step()
+
+    def _failure(self) -> RuntimeError:
+        return RuntimeError(f"{self._process.args!r} has ended with {self._process.wait()}")
 
 
 @contextmanager

@@ -20,7 +20,7 @@ COMMANDS = {
     "module": ["scripts/build release paxledger_core"],
     "echo": ["scripts/build release paxledger_echo"],
     "coordination": ["scripts/build release paxledger_coordination"],
-    "zeromq": ["scripts/build release paxledger_zeromq_load"],
+    "zeromq": ["scripts/build release paxledger_zeromq_load paxledger_zeromq_overload"],
     "library": ["scripts/build release paxledger_client_load"],
     "python": ["scripts/build release all", "scripts/install-python"],
     "etcd": ["go build -C bench/etcd -buildvcs=false -o ../../build/bench/ ./..."],
@@ -36,7 +36,8 @@ COMMANDS = {
     "kafka": [
         "scripts/internal/step 'Install packages' scripts/install-deps kafka",
         "mvn --quiet --batch-mode --file bench/kafka/pom.xml dependency:copy-dependencies",
-        "javac -cp build/bench/kafka/dependency/* -d build/bench/kafka bench/kafka/Readers.java",
+        "javac -cp build/bench/kafka/dependency/* -d build/bench/kafka "
+        "bench/kafka/Readers.java bench/kafka/Workers.java",
         "c++ -std=c++20 -O2 -o build/bench/kafka/producer bench/kafka/producer.cpp -lrdkafka",
     ],
     "redis": ["scripts/internal/step 'Install packages' scripts/install-deps celery"],

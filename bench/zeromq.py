@@ -1,7 +1,7 @@
-"""Measure the ZeroMQ front beside zmq_proxy, NATS JetStream and Paxledger's own client.
+"""Measure the ZeroMQ front beside zmq_proxy, NATS JetStream, Kafka and Paxledger's own client.
 
 Every measurement has new servers, and no others run meanwhile. So none inherits the memory, the
-snapshots or the compression of another. Each load fails unless all its messages arrive in order.
+snapshots or the compression of another. Each load fails unless all its messages arrive once.
 """
 
 from __future__ import annotations
@@ -11,17 +11,28 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
+from background import wait_until_quiet
+from bus_native import Stream, write_contents
 from cluster import Server
 from clusters import Paxledger
-from native_load import CLIENT_LOAD, NATS_LOAD, command_of, native_load, seconds_of
+from kafka_cluster import JAVA, Kafka
+from native_load import (
+    CLIENT_LOAD,
+    KAFKA_PRODUCER,
+    NATS_LOAD,
+    ZEROMQ_LOAD,
+    command_of,
+    native_load,
+    seconds_of,
+)
 from nats_cluster import Nats
 from option_types import Options
 from results import OWN, Figure, Figures, compared
 from turns import rounds_of
-from zeromq_servers import TOPIC, front, peak_mib, processor_seconds, proxy
+from zeromq_servers import PROXY, TOPIC, front, make_keys, peak_mib, processor_seconds, proxy
 
-PROXY = "zmq_proxy"
 STEADY_RATE = 1000  # messages per second
+WORKERS = 4
 
 
 class Flow(NamedTuple):
@@ -77,6 +88,53 @@ def flood(folder: Path, options: Options) -> Figures:
             yield from compared(f"{title}: {row}", own.per_second, other, found[other].per_second)
         row = f"{title}: the front's processor time for a message, µs"
         yield from compared(row, own.processor_us, PROXY, found[PROXY].processor_us)
+
+
+def curve(folder: Path, options: Options) -> Figures:
+    """The same flood, with CURVE on both sides of the front, and without."""
+    one_reader = {"messages": options.messages, "readers": 1, "rate": 0}
+
+    def per_second(place: Path, has_keys: bool) -> float:
+        entry, keys = make_keys(place) if has_keys else (None, {})
+        with front(place, curve=entry, subscriber="reader") as (relay, _):
+            return float(options.messages / seconds_of(relay.load("flood", **one_reader, **keys)))
+
+    cases = {
+        OWN: partial(per_second, has_keys=True),
+        "without": partial(per_second, has_keys=False),
+    }
+    row = f"messages per second in a flood of {options.messages:,} with CURVE"
+    for found in rounds_of(cases, folder, options):
+        yield from compared(row, found[OWN], "without", found["without"])
+
+
+def workers(folder: Path, options: Options) -> Figures:
+    """One sender as fast as it can, while several workers share its messages."""
+    jobs = Stream(options.jobs, 256, write_contents(folder, "random"))
+
+    def through_front(place: Path) -> float:
+        with front(place, group="workers") as (relay, _):
+            load = jobs.command(ZEROMQ_LOAD, "workers", workers=WORKERS, **relay.addresses())
+            return seconds_of(load)
+
+    def through_kafka(place: Path) -> float:
+        with Kafka(place / "kafka") as kafka:
+            servers = kafka.address(*kafka.ports)
+            publish = jobs.command(
+                KAFKA_PRODUCER, "publish", servers=servers, warm_up=jobs.messages
+            )
+            share = [*JAVA, "Workers", servers, *map(str, (jobs.messages, jobs.messages, WORKERS))]
+            with native_load(publish) as producer, native_load(share) as members:
+                wait_until_quiet(kafka)
+                members.begin_step()
+                producer.step()
+                return members.end_step()
+
+    row = f"{jobs.messages:,} jobs from PUSH to {WORKERS} PULL workers, per second"
+    for seconds in rounds_of({OWN: through_front, "Kafka": through_kafka}, folder, options):
+        yield from compared(
+            row, jobs.messages / seconds[OWN], "Kafka", jobs.messages / seconds["Kafka"]
+        )
 
 
 def requests(folder: Path, options: Options) -> Figures:

@@ -2,65 +2,38 @@
 //
 //   paxledger_zeromq_load flood   --in=A --out=A --messages=N --readers=N --rate=N
 //   paxledger_zeromq_load stall   --in=A --out=A --messages=N --readers=N
+//   paxledger_zeromq_load workers --in=A --out=A --messages=N --workers=N --bytes=N --contents=FILE
 //   paxledger_zeromq_load publish --in=A --messages=N --warm-up=N
 //   paxledger_zeromq_load request --in=A --out=A --messages=N --warm-up=N
 //   paxledger_zeromq_load flood-proxy   --in=A --out=A
+//   paxledger_zeromq_load burst-proxy   --in=A --out=A
 //   paxledger_zeromq_load request-proxy --in=A --out=A
 //
-// Senders connect to the address --in, and readers to --out. Their queues have the default sizes.
+// zeromq_sockets.hpp has the options of the sockets.
 #include <algorithm>
-#include <thread>
-#include <zmq.hpp>
+#include <atomic>
+#include <future>
 
-#include "native_load.hpp"
+#include "zeromq_sockets.hpp"
 
 namespace paxledger::bench {
 namespace {
 
-using zmq::socket_type;
-
-constexpr std::uint64_t kProbe = 0;  // the number of the messages that precede a load
-constexpr std::chrono::milliseconds kProbeInterval(50);
 constexpr int kMessagesPerTurn = 1000;
-
-zmq::socket_t connected(zmq::context_t& context, socket_type type, const std::string& address) {
-  const auto patience_ms = static_cast<int>(std::chrono::milliseconds(kPatience).count());
-  zmq::socket_t socket(context, type);
-  socket.set(zmq::sockopt::linger, 0);
-  socket.set(zmq::sockopt::rcvtimeo, patience_ms);
-  socket.set(zmq::sockopt::sndtimeo, patience_ms);
-  socket.connect(address);
-  return socket;
-}
-
-void send(zmq::socket_t& socket, std::string_view message) {
-  if (!socket.send(zmq::buffer(message))) fail("nobody takes the next message");
-}
-
-std::string receive(zmq::socket_t& socket) {
-  zmq::message_t message;
-  if (!socket.recv(message)) fail("no message has come in time");
-  return message.to_string();
-}
 
 // SUB sockets that one thread reads in turns.
 class Readers {
  public:
   // The reader reads up to the message `last`, and then stalls.
-  void add(const std::string& address, std::uint64_t last) {
-    readers_.push_back({.socket = connected(context_, socket_type::sub, address), .last = last});
+  void add(const Options& options, const std::string& side, std::uint64_t last) {
+    readers_.push_back(
+        {.socket = connected(context_, socket_type::sub, options, side), .last = last});
     readers_.back().socket.set(zmq::sockopt::subscribe, "");
   }
 
-  // Sends probes until each reader has got one, which shows that its subscription is in effect.
-  void probe(zmq::socket_t& sender) {
-    const auto deadline = Clock::now() + kPatience;
-    while (!std::ranges::all_of(readers_, &Reader::has_probe)) {
-      if (Clock::now() > deadline) fail("a reader gets no messages");
-      send(sender, numbered(kProbe));
-      std::this_thread::sleep_for(kProbeInterval);
-      for (Reader& reader : readers_) read_some(reader);
-    }
+  bool all_have_probe() {
+    for (Reader& reader : readers_) read_some(reader);
+    return std::ranges::all_of(readers_, &Reader::has_probe);
   }
 
   // Returns when each reader has its last message.
@@ -113,20 +86,12 @@ class Readers {
 
 // One step, in which a PUSH socket sends --messages to the readers. A rate of 0 means no limit.
 void push_to(Readers& readers, const Options& options, std::uint64_t per_second) {
-  const std::uint64_t count = options.number("messages");
   zmq::context_t context;  // The sender has its own, as in another program.
-  zmq::socket_t sender = connected(context, socket_type::push, options.text("in"));
-  readers.probe(sender);
+  zmq::socket_t sender = connected(context, socket_type::push, options, "in");
+  probe(sender, [&] { return readers.all_have_probe(); });
   step([&] {
     const std::jthread reading([&] { readers.read(); });
-    const auto began = Clock::now();
-    for (std::uint64_t number = 1; number <= count; ++number) {
-      if (per_second != 0) {
-        const Seconds due(static_cast<double>(number) / static_cast<double>(per_second));
-        std::this_thread::sleep_until(began + due);
-      }
-      send(sender, numbered(number));
-    }
+    send_stream(sender, options.number("messages"), per_second);
   });
 }
 
@@ -134,7 +99,7 @@ void push_to(Readers& readers, const Options& options, std::uint64_t per_second)
 void flood(const Options& options) {
   Readers readers;
   for (std::uint64_t i = 0; i < options.number("readers"); ++i)
-    readers.add(options.text("out"), options.number("messages"));
+    readers.add(options, "out", options.number("messages"));
   push_to(readers, options, options.number("rate"));
 }
 
@@ -144,22 +109,92 @@ void stall(const Options& options) {
   const std::uint64_t messages = options.number("messages");
   const std::uint64_t stalled = options.number("readers");
   Readers readers;
-  readers.add(options.text("in"), messages);
+  readers.add(options, "in", messages);
   for (std::uint64_t i = 0; i < stalled; ++i)
-    readers.add(options.text("out"), 1 + (messages / 2 * i / stalled));
+    readers.add(options, "out", 1 + (messages / 2 * i / stalled));
   push_to(readers, options, 0);
   readers.resume(messages);
   step([&] { readers.read(); });
 }
 
+// PULL sockets, each with a thread and a context of its own, as in separate programs.
+class Workers {
+ public:
+  explicit Workers(const Options& options)
+      : message_bytes_(options.number("bytes")),
+        has_arrived_(options.number("messages") + 1),
+        missing_(options.number("messages")),
+        without_probe_(options.number("workers")) {
+    for (std::uint64_t i = 0; i < options.number("workers"); ++i)
+      threads_.emplace_back([&](const std::stop_token& stop) { work(options, stop); });
+  }
+
+  [[nodiscard]] bool all_have_probe() const { return without_probe_ == 0; }
+
+  // Returns when each message has reached a worker.
+  void await_all() {
+    const std::future<void> done = done_.get_future();
+    std::uint64_t before = missing_;
+    while (done.wait_for(kPatience) != std::future_status::ready) {
+      if (missing_ == before) fail(std::to_string(before) + " messages do not come");
+      before = missing_;
+    }
+  }
+
+ private:
+  void work(const Options& options, const std::stop_token& stop) {
+    zmq::context_t context;
+    zmq::socket_t socket = connected(context, socket_type::pull, options, "out");
+    socket.set(zmq::sockopt::rcvtimeo, static_cast<int>(kProbeInterval.count()));
+    bool has_probe = false;
+    for (zmq::message_t message; !stop.stop_requested();) {
+      if (!socket.recv(message)) continue;
+      if (number_of(message.to_string_view(), message.size()) != kProbe) {
+        count(number_of(message.to_string_view(), message_bytes_));
+      } else if (!std::exchange(has_probe, true)) {
+        --without_probe_;
+      }
+    }
+  }
+
+  void count(std::uint64_t number) {
+    if (missing_ == 0) return;  // The first worker that ends leaves its last jobs to the others.
+    if (has_arrived_.at(number).exchange(true))
+      fail("message " + std::to_string(number) + " came twice");
+    if (--missing_ == 0) done_.set_value();
+  }
+
+  std::size_t message_bytes_;
+  std::vector<std::atomic<bool>> has_arrived_;  // by the number of the message
+  std::atomic<std::uint64_t> missing_;
+  std::atomic<std::uint64_t> without_probe_;
+  std::promise<void> done_;
+  std::vector<std::jthread> threads_;
+};
+
+// A PUSH socket sends as fast as it can, and the workers share the messages.
+void pipeline(const Options& options) {
+  const std::uint64_t count = options.number("messages");
+  const Contents contents(options);
+  Workers workers(options);
+  zmq::context_t context;
+  zmq::socket_t sender = connected(context, socket_type::push, options, "in");
+  probe(sender, [&] { return workers.all_have_probe(); });
+  step([&] {
+    for (std::uint64_t number = 1; number <= count; ++number)
+      send(sender, contents.message(number));
+    workers.await_all();
+  });
+}
+
 // A REQ socket publishes, and gets the number under which each message is stored.
 void publish(const Options& options) {
   zmq::context_t context;
-  zmq::socket_t sender = connected(context, socket_type::req, options.text("in"));
+  zmq::socket_t sender = connected(context, socket_type::req, options, "in");
   std::uint64_t last_revision = 0;
   one_by_one(options, [&](const std::string& message) {
     send(sender, message);
-    const std::uint64_t revision = std::stoull(receive(sender));
+    const std::uint64_t revision = std::stoull(receive(sender).to_string());
     if (revision <= last_revision) fail("the numbers of the stored messages do not rise");
     last_revision = revision;
   });
@@ -169,19 +204,20 @@ void publish(const Options& options) {
 void request(const Options& options) {
   const std::uint64_t count = options.number("warm-up") + options.number("messages");
   zmq::context_t workers_context;
-  zmq::socket_t worker = connected(workers_context, socket_type::rep, options.text("out"));
+  zmq::socket_t worker = connected(workers_context, socket_type::rep, options, "out");
   const std::jthread working([&] {
     for (Sequence arrived; arrived.last() < count;) {
-      const std::string message = receive(worker);
+      const std::string message = receive(worker).to_string();
       arrived.add(message);
       send(worker, message);
     }
   });
   zmq::context_t context;
-  zmq::socket_t requester = connected(context, socket_type::req, options.text("in"));
+  zmq::socket_t requester = connected(context, socket_type::req, options, "in");
   one_by_one(options, [&](const std::string& message) {
     send(requester, message);
-    if (receive(requester) != message) fail("a reply does not belong to its request");
+    if (receive(requester).to_string_view() != message)
+      fail("a reply does not belong to its request");
   });
 }
 
@@ -199,6 +235,10 @@ void flood_proxy(const Options& options) {
   proxy(options, socket_type::pull, socket_type::pub);
 }
 
+void burst_proxy(const Options& options) {
+  proxy(options, socket_type::xsub, socket_type::xpub);
+}
+
 void request_proxy(const Options& options) {
   proxy(options, socket_type::router, socket_type::dealer);
 }
@@ -210,9 +250,11 @@ int main(int count, char** values) {
   namespace bench = paxledger::bench;
   const bench::Loads loads = {{"flood", bench::flood},
                               {"stall", bench::stall},
+                              {"workers", bench::pipeline},
                               {"publish", bench::publish},
                               {"request", bench::request},
                               {"flood-proxy", bench::flood_proxy},
+                              {"burst-proxy", bench::burst_proxy},
                               {"request-proxy", bench::request_proxy}};
   bench::run(loads, {values + 1, values + count});
 }

@@ -11,12 +11,15 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+import zmq.auth
+
 from cluster import Server
 from clusters import Paxledger, wait_for
 from native_load import ZEROMQ_LOAD, command_of
 from ports import PortBlock
 
 TOPIC = "bench"
+PROXY = "zmq_proxy"
 
 
 def processor_seconds(server: Server) -> float:
@@ -70,13 +73,27 @@ class Relay:
 def proxy(folder: Path, load: str) -> Iterator[Relay]:
     """Run the zmq_proxy that has the right socket types for a load."""
     with closing(PortBlock()) as ports:
-        relay = Relay(Server("zmq_proxy", folder / "proxy.log"), ports.take(), ports.take())
+        relay = Relay(Server(PROXY, folder / "proxy.log"), ports.take(), ports.take())
         with relay.running(relay.load(f"{load}-proxy")):
             yield relay
 
 
+def make_keys(folder: Path) -> tuple[dict[str, str], dict[str, str]]:
+    """Write keys for CURVE. Return the key `curve` of an entry, and the options of a load."""
+    front_public, front_secret = zmq.auth.create_certificates(folder, "front")
+    program_public, program_secret = zmq.auth.create_certificates(folder, "program")
+    server_key, _ = zmq.auth.load_certificate(front_public)
+    public_key, secret_key = zmq.auth.load_certificate(program_secret)
+    assert secret_key
+    options = {"server_key": server_key, "public_key": public_key, "secret_key": secret_key}
+    curve = {"secret": front_secret, "clients": program_public}
+    return curve, {name: key.decode() for name, key in options.items()}
+
+
 @contextmanager
-def front(folder: Path, **reader: str) -> Iterator[tuple[Relay, Paxledger]]:
+def front(
+    folder: Path, *, curve: dict[str, str] | None = None, **reader: str
+) -> Iterator[tuple[Relay, Paxledger]]:
     """Run three new nodes and a front. `reader` has the further keys of the readers' entry."""
     with Paxledger(folder, settings="history: keep") as nodes:
         nodes.wait_for_transactions()
@@ -85,9 +102,10 @@ def front(folder: Path, **reader: str) -> Iterator[tuple[Relay, Paxledger]]:
         addresses = relay.addresses()
         # A requester gets a worker's reply only at an entry that names the group.
         sender = {"group": reader["group"]} if "group" in reader else {}
+        both = {"topic": TOPIC, **({"curve": curve} if curve else {})}
         entries = [
-            {"topic": TOPIC, "bind": addresses["in"], **sender},
-            {"topic": TOPIC, "bind": addresses["out"], **reader},
+            {**both, "bind": addresses["in"], **sender},
+            {**both, "bind": addresses["out"], **reader},
         ]
         with nodes.cluster.config.open("a", encoding="utf-8") as config:
             print(f"zeromq: {json.dumps(entries)}", file=config)

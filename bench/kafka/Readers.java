@@ -26,7 +26,7 @@ public final class Readers {
   private static final Duration POLL = Duration.ofSeconds(1);
   private static final long PATIENCE_NANOS = 120_000_000_000L;
   private static final long COMMIT_NANOS = 100_000_000L;
-  private static String servers;
+  static String servers;
 
   /** Checks that the messages 1, 2, 3, … arrive once each, and in their order. */
   private static final class Sequence {
@@ -48,7 +48,7 @@ public final class Readers {
     }
   }
 
-  private static Properties settings(String group) {
+  static Properties settings(String group) {
     var settings = new Properties();
     settings.put("bootstrap.servers", servers);
     settings.put("key.deserializer", ByteArrayDeserializer.class);
@@ -100,7 +100,7 @@ public final class Readers {
   }
 
   /** Acknowledges each batch, and waits for that. Joining takes seconds, which do not count. */
-  private static Runnable worker(String topic, long count) {
+  static Runnable worker(String topic, long count) {
     var arrived = new Sequence();
     var member = join(topic, arrived);
     return () -> {

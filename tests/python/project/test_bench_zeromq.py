@@ -18,7 +18,7 @@ import runner  # noqa: E402
 from clusters import new_folder  # noqa: E402
 from native_load import ZEROMQ_LOAD, command_of, seconds_of  # noqa: E402
 
-pytestmark = pytest.mark.long  # They build programs in C++, and NATS.
+pytestmark = pytest.mark.long  # They build programs in C++, NATS and Kafka.
 
 
 # The kernel counts processor time in ticks, and a replay of fewer messages may take less than one.
@@ -29,7 +29,9 @@ def test_every_part_yields_its_figures(words):
     for part in run.parts:
         with new_folder() as folder:
             figures = list(runner.function_named(part.function)(folder, run.options))
-        assert figures and all(figure.value > 0 for figure in figures), part.name
+        assert figures, part.name
+        for figure in figures:
+            assert (figure.value == 0) == figure.row.endswith("lost messages"), figure
 
 
 @pytest.mark.parametrize(("copies", "wrong", "before"), [(0, 6, 4), (2, 5, 5)])
