@@ -1,7 +1,5 @@
 #include "servers/zeromq/cluster_watch.hpp"
 
-#include <condition_variable>
-
 #include "base/try.hpp"
 #include "core/kv/topics/keys.hpp"
 #include "servers/zeromq/preparation.hpp"
@@ -20,39 +18,54 @@ Result<Revision> read_revision(client::Client& client, std::string_view topic) {
 
 }  // namespace
 
-ClusterWatch::ClusterWatch(client::Client& client, std::vector<config::ZeromqEntry> entries,
-                           std::function<void(const ClusterNews&)> heard)
+ClusterWatch::ClusterWatch(client::Client& client, std::function<void(const ClusterNews&)> heard)
     : client_(client),
-      entries_(std::move(entries)),
       heard_(std::move(heard)),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
+std::uint64_t ClusterWatch::watch(Entries entries) {
+  const std::scoped_lock lock(mutex_);
+  entries_ = std::move(entries);
+  changed_.notify_one();
+  return ++round_;
+}
+
 void ClusterWatch::run(const std::stop_token& stop) {
-  std::mutex mutex;
-  std::condition_variable_any stopped;
-  std::unique_lock lock(mutex);
-  while (!stop.stop_requested()) {
-    heard_(ask());
-    stopped.wait_for(lock, stop, std::chrono::seconds(1), [] { return false; });
+  std::uint64_t round = 0;
+  Entries entries;
+  std::set<std::string> prepared;
+  while (true) {
+    {
+      std::unique_lock lock(mutex_);
+      if (changed_.wait_for(lock, stop, std::chrono::seconds(1), [&] { return round_ != round; })) {
+        round = round_;
+        entries = entries_;
+        prepared.clear();
+      }
+    }
+    if (stop.stop_requested()) return;
+    ClusterNews news = ask(entries, prepared);
+    news.round = round;
+    heard_(news);
   }
 }
 
-ClusterNews ClusterWatch::ask() {
+ClusterNews ClusterWatch::ask(const Entries& entries, std::set<std::string>& prepared) {
   ClusterNews news;
-  for (const config::ZeromqEntry& entry : entries_) {
-    if (prepared_.contains(entry.topic)) continue;
-    const Result<void> prepared = prepare_topic(client_, entry.topic, entries_);
-    if (prepared) {
-      prepared_.insert(entry.topic);
+  for (const config::ZeromqEntry& entry : entries) {
+    if (prepared.contains(entry.topic)) continue;
+    const Result<void> result = prepare_topic(client_, entry.topic, entries);
+    if (result) {
+      prepared.insert(entry.topic);
       continue;
     }
-    news.error = prepared.error();
-    if (!is_lack_of_room(prepared.error().reason)) break;
+    news.error = result.error();
+    if (!is_lack_of_room(result.error().reason)) break;
   }
-  if (prepared_.empty()) return news;
-  const Result<Revision> revision = read_revision(client_, *prepared_.begin());
+  if (prepared.empty()) return news;
+  const Result<Revision> revision = read_revision(client_, *prepared.begin());
   if (!revision) return {.error = news.error.value_or(revision.error())};
-  return {*revision, prepared_, news.error};
+  return {.revision = *revision, .prepared = prepared, .error = news.error};
 }
 
 }  // namespace paxledger::zeromq

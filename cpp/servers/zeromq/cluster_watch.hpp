@@ -1,7 +1,9 @@
 // A thread that prepares the topics of a front, and asks the cluster for its revision each second.
 #pragma once
 
+#include <condition_variable>
 #include <functional>
+#include <mutex>
 #include <set>
 #include <thread>
 #include <vector>
@@ -12,8 +14,9 @@
 namespace paxledger::zeromq {
 
 struct ClusterNews {
+  std::uint64_t round = 0;           // the result of the ClusterWatch::watch() that it belongs to
   std::optional<Revision> revision;  // read after the topics of `prepared` were prepared
-  std::set<std::string> prepared;    // all so far; empty without a revision
+  std::set<std::string> prepared;    // all of this round so far; empty without a revision
   std::optional<Error> error;        // why a topic or the revision is missing
 };
 
@@ -21,17 +24,23 @@ struct ClusterNews {
 class ClusterWatch {
  public:
   // `heard` runs on the thread of the watch.
-  ClusterWatch(client::Client& client, std::vector<config::ZeromqEntry> entries,
-               std::function<void(const ClusterNews&)> heard);
+  ClusterWatch(client::Client& client, std::function<void(const ClusterNews&)> heard);
+
+  // Begins a new round with these entries, and returns its number.
+  std::uint64_t watch(std::vector<config::ZeromqEntry> entries);
 
  private:
+  using Entries = std::vector<config::ZeromqEntry>;
+
   void run(const std::stop_token& stop);
-  [[nodiscard]] ClusterNews ask();
+  [[nodiscard]] ClusterNews ask(const Entries& entries, std::set<std::string>& prepared);
 
   client::Client& client_;
-  const std::vector<config::ZeromqEntry> entries_;
   const std::function<void(const ClusterNews&)> heard_;
-  std::set<std::string> prepared_;
+  std::mutex mutex_;  // guards the next two
+  Entries entries_;
+  std::uint64_t round_ = 0;
+  std::condition_variable_any changed_;
   std::jthread thread_;  // last, because the thread uses the other members
 };
 

@@ -7,9 +7,10 @@ namespace {
 
 using zmtp::SocketType;
 
-// The time that a stop gives to the senders (front.cpp). A front that is stopped while it waits for
-// its predecessor must still have time to store what it holds.
-constexpr Duration kHandoverTimeMax = std::chrono::seconds(5);
+// A stop takes less, unless that front hangs.
+constexpr Duration kHandoverTimeMax = std::chrono::seconds(15);
+// An entry that stops leaves its messages in the journal if the cluster stores none for this time.
+constexpr Duration kStoringTimeMax = std::chrono::seconds(1);
 
 // A large message fills the backlog for a moment, which is no sign of trouble.
 constexpr Duration kPauseNotedAfter = std::chrono::seconds(1);
@@ -41,14 +42,13 @@ Entry::Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed,
       settings_(std::move(settings)),
       hooks_(std::move(hooks)),
       tally_(services.loop, settings_),
-      publisher_(services, tally_, settings_.topic, [this] { resume_senders(); }),
+      publisher_({services, tally_, settings_}, {.resume = [this] { resume_senders(); }, .lose_requests = [this] { close_requesters(); }}),
       subscriptions_({services, tally_, settings_}, feed),
       pull_workers_({services, tally_, settings_}),
       requests_({services, tally_, settings_}, publisher_) {}
 
-Result<void> Entry::open(const std::filesystem::path& lock_folder,
-                         std::shared_ptr<net::LocalGuard> guard) {
-  if (settings_.address.needs_guard()) guard_ = std::move(guard);
+Result<void> Entry::open(const std::filesystem::path& lock_folder, Admission admission) {
+  admission_ = std::move(admission);
   const auto add = [this](os::Descriptor socket) { add_connection(std::move(socket)); };
   if (settings_.connects) {
     const auto hang_up = [this] {
@@ -64,8 +64,26 @@ Result<void> Entry::open(const std::filesystem::path& lock_folder,
   return Error{opened.error().code, settings_.label() + ": " + opened.error().message};
 }
 
+bool Entry::can_serve(config::ZeromqEntry settings) const {
+  settings.curve = settings_.curve;
+  settings.insecure = settings_.insecure;
+  return settings == settings_;
+}
+
+void Entry::readmit(const config::ZeromqEntry& settings, Admission admission) {
+  settings_.curve = settings.curve;
+  settings_.insecure = settings.insecure;
+  admission_ = std::move(admission);
+  for (const auto& [id, connection] : connections_) {
+    if (connection->is_open() && !connection->is_admitted_by(admission_.keys.get()))
+      connection->refuse(PeerRefusal::wrong_key, "the new settings do not admit its key");
+    if (connection->is_open() && connection->role() != nullptr) std::ignore = admit_user(*connection);
+  }
+}
+
 void Entry::start() {
-  publisher_.start();
+  if (is_finished_) return;
+  publisher_.forwarder().start();
   pull_workers_.start();
   requests_.start();
 }
@@ -82,12 +100,10 @@ void Entry::add_connection(os::Descriptor socket) {
     if (dialer_) dialer_->note_closed();
     connections_.erase(id);
   };
-  const auto make = [this, descriptor = socket.get()](Connection& connection) {
-    return make_role(connection, descriptor);
-  };
+  const auto make = [this](Connection& connection) { return make_role(connection); };
   connections_.emplace(id,
                        std::make_unique<Connection>(services_.loop, tally_, services_.large_inputs,
-                                                    std::move(socket), make, closed));
+                                                    std::move(socket), make, closed, admission_.keys));
 }
 
 std::string Entry::misfit_of(SocketType type) const {
@@ -110,13 +126,17 @@ std::string Entry::misfit_of(SocketType type) const {
   }
 }
 
+bool Entry::admit_user(Connection& connection) const {
+  if (!admission_.guard) return true;
+  const std::optional<std::string> refused = admission_.guard->refusal(connection.descriptor());
+  if (refused) connection.refuse(PeerRefusal::local_user, *refused);
+  return !refused;
+}
+
 // The user is checked here, because a program that binds owns its connection only once it has
 // accepted it. No message has passed yet, and the peer still waits for the front's READY.
-std::unique_ptr<Role> Entry::make_role(Connection& connection, int socket) {
-  if (const auto refused = guard_ ? guard_->refusal(socket) : std::nullopt) {
-    connection.refuse(PeerRefusal::local_user, *refused);
-    return nullptr;
-  }
+std::unique_ptr<Role> Entry::make_role(Connection& connection) {
+  if (!admit_user(connection)) return nullptr;
   const SocketType type = connection.peer().type;
   if (const std::string misfit = misfit_of(type); !misfit.empty()) {
     connection.refuse(PeerRefusal::socket_type, misfit);
@@ -138,31 +158,52 @@ std::unique_ptr<Role> Entry::make_role(Connection& connection, int socket) {
   }
 }
 
+// The sender's last messages may be with a front that stops, or in a journal that it has just left.
 // A requester needs none of this, since its old connection has ended after its last reply.
 void Entry::keep_order_behind_predecessor() {
-  publisher_.hold_while([this] { return address_lock_.is_other_handing_over(); }, kHandoverTimeMax);
+  const auto must_wait = [this] {
+    if (address_lock_.is_other_handing_over()) return true;
+    hooks_.search_journals();
+    return false;
+  };
+  publisher_.forwarder().hold_while(must_wait, kHandoverTimeMax);
 }
 
 void Entry::resume_senders() {
   for (const auto& [id, connection] : connections_) connection->resume();
 }
 
+// Their replies come in the order of the requests, so none may be left out.
+void Entry::close_requesters() {
+  for (const auto& [id, connection] : connections_) {
+    if (is_on(Side::senders, *connection, settings_) && !sends_unconfirmed(*connection))
+      connection->close();
+  }
+}
+
 void Entry::tick() {
-  publisher_.review_backlog();
+  if (is_finished_) return;
+  publisher_.tick();
   if (listener_) listener_->tick();
   if (dialer_) dialer_->tick();
   for (const auto& [id, connection] : connections_) connection->tick();
   subscriptions_.tick();
   pull_workers_.tick();
   requests_.tick();
-  const bool is_paused_now = is_paused();
-  if (is_paused_now && !was_paused_) {
-    ++tally_.counters.pauses;
-    tally_.warn("pause", "stopped reading, because " +
-                             std::to_string(publisher_.queue().bytes() >> 20) +
-                             " MiB wait for the cluster");
-  }
-  was_paused_ = is_paused_now;
+  note_pause();
+}
+
+void Entry::note_pause() {
+  EntryReport waiting;
+  publisher_.forwarder().add_to(waiting);
+  const bool was_paused = is_paused_;
+  is_paused_ = publisher_.is_full() && waiting.buffered_s >= seconds_of(kPauseNotedAfter);
+  if (!is_paused_ || was_paused) return;
+  ++tally_.counters.pauses;
+  const std::string& problem = journal().problem();
+  const std::string full = "its share of the journal is full, with " +
+                           std::to_string(waiting.buffered_bytes >> 20) + " MiB";
+  tally_.warn("pause", "stopped reading: " + (problem.empty() ? full : problem));
 }
 
 // --- stopping -----------------------------------------------------------------------------------
@@ -190,13 +231,15 @@ void Entry::reset_senders() {
   }
 }
 
-bool Entry::has_connections(Side side) const {
+bool Entry::is_busy(Side side) const {
+  const Duration waited = publisher_.forwarder().time_without_progress();
+  if (side == Side::senders && !journal().empty() && waited < kStoringTimeMax) return true;
   return std::ranges::any_of(
       connections_, [&](const auto& each) { return is_on(side, *each.second, settings_); });
 }
 
 void Entry::hand_over_if_done() {
-  if (!publisher_.queue().empty()) return;
+  if (!journal().empty()) return;
   if (dialer_ && connections_.empty()) dialer_->release_lock();
   const auto may_send_more = [](const auto& each) { return sends_unconfirmed(*each.second); };
   if (std::ranges::none_of(connections_, may_send_more)) address_lock_.end_handover();
@@ -208,19 +251,14 @@ void Entry::finish() {
   pull_workers_.close();
   requests_.close();
   if (dialer_) dialer_->release_lock();
-  if (publisher_.queue().empty()) publisher_.finish();
+  publisher_.finish();
+  is_finished_ = true;
 }
 
 // --- the report ---------------------------------------------------------------------------------
 
-bool Entry::is_paused() const {
-  const PublishQueue& queue = publisher_.queue();
-  return publisher_.backlog().is_full() &&
-         services_.loop.now() - queue.oldest() >= kPauseNotedAfter;
-}
-
-EntryReport Entry::report() const {
-  EntryReport report = tally_.counters;
+void Entry::add_to(Report& whole) const {
+  EntryReport& report = whole.entries.emplace_back(tally_.counters);
   report.resend = settings_.resend;
   report.serves_workers = settings_.serves_workers;
   report.has_curve = settings_.curve.has_value();
@@ -233,15 +271,15 @@ EntryReport Entry::report() const {
     report.state = dialer_->is_standby() ? EntryState::standby : EntryState::connecting;
     if (!report.connections.empty()) report.state = EntryState::connected;
   }
-  const PublishQueue& queue = publisher_.queue();
-  report.buffered_messages = queue.count();
-  report.buffered_bytes = queue.bytes();
-  if (!queue.empty()) report.buffered_s = seconds_of(services_.loop.now() - queue.oldest());
-  report.is_paused = was_paused_;
+  report.is_paused = is_paused_;
+  publisher_.forwarder().add_to(report);
   subscriptions_.add_to(report);
   pull_workers_.add_to(report);
   requests_.add_to(report);
-  return report;
+
+  whole.journal_bytes += journal().file_bytes();
+  if (!journal().problem().empty()) whole.journal_problem = journal().problem();
+  if (whole.cluster_problem.empty()) whole.cluster_problem = publisher_.forwarder().problem();
 }
 
 }  // namespace paxledger::zeromq

@@ -3,14 +3,16 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <list>
+#include <future>
 
 #include "base/logging/log.hpp"
 #include "base/try.hpp"
 #include "network/net/polling/descriptors.hpp"
 #include "servers/zeromq/cluster_watch.hpp"
 #include "servers/zeromq/entry.hpp"
-#include "servers/zeromq/report/last_reports.hpp"
+#include "servers/zeromq/replaceable_driver.hpp"
+#include "servers/zeromq/senders/adopted_journals.hpp"
+#include "servers/zeromq/stopping.hpp"
 
 namespace paxledger::zeromq {
 namespace {
@@ -18,19 +20,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kTickInterval = 100ms;
+constexpr std::uint64_t kTicksBetweenSearches = 10;         // for journals of other fronts
 constexpr std::size_t kCacheBytes = std::size_t{16} << 20;  // for the pages of all topics
-// All connections together hold at most this much of unfinished messages, prefixes and replies.
-constexpr std::size_t kConnectionBytesMax = std::size_t{256} << 20;
-
-// Returns null if no address of the front needs a guard.
-Result<std::shared_ptr<net::LocalGuard>> open_guard(const FrontOptions& options) {
-  const auto needs_guard = [](const auto& entry) { return entry.address.needs_guard(); };
-  const bool has_open_pages = options.monitor.http && options.monitor.token.empty();
-  if (!has_open_pages && std::ranges::none_of(options.entries, needs_guard)) {
-    return std::shared_ptr<net::LocalGuard>();
-  }
-  return net::LocalGuard::open(options.local_users, net::LocalGuard::Setting::file_or_option);
-}
 
 bool may_pass(const Error& error) {
   return client::is_retryable(error.code) || is_lack_of_room(error.reason) ||
@@ -39,67 +30,191 @@ bool may_pass(const Error& error) {
 
 class Front {
  public:
-  Front(const FrontOptions& options, net::Loop& loop, client::Client& client);
+  Front(net::Loop& loop, client::Client& client, ReplaceableDriver& driver, JournalRoot& journals);
 
-  [[nodiscard]] Result<void> open();
-  void run_until(const std::function<bool()>& is_done, Instant deadline = Instant::never());
+  [[nodiscard]] Result<void> open(const Setup& setup);
+  void reload(const std::function<Result<FrontOptions>()>& read_options);
   [[nodiscard]] Result<void> stop();
-  void on_cluster_heard(const ClusterNews& news);
-  [[nodiscard]] Report report() const;
+  [[nodiscard]] bool has_work() const { return !entries_.empty() || !adopted_.empty(); }
 
  private:
-  void tick();
-  void limit_memory();
-  void stop_side(Side side, Instant shut_at, Instant give_up_at);
-  [[nodiscard]] std::size_t connection_count() const;
-  [[nodiscard]] bool has_stored_all() const;
+  using Entries = std::vector<std::unique_ptr<Entry>>;
 
-  const FrontOptions& options_;
+  [[nodiscard]] Result<void> change_to(const Setup& setup);
+  [[nodiscard]] Result<void> take_over(const Setup& setup);
+  [[nodiscard]] Result<void> watch_cluster(const FrontOptions& options);
+  [[nodiscard]] Result<Entries> open_new_entries(const Setup& setup);
+  [[nodiscard]] Result<void> open_monitor(const Setup& setup, const Entries& fresh);
+  [[nodiscard]] Entries::iterator entry_for(const config::ZeromqEntry& settings);
+  void end_leaving_entries();
+
+  void on_cluster_heard(const ClusterNews& news);
+  void start_what_is_prepared();
+  void tick();
+  [[nodiscard]] std::size_t connection_count() const;
+  [[nodiscard]] std::size_t role_bytes() const;
+  [[nodiscard]] Report report() const { return report_of(entries_); }
+  [[nodiscard]] Report report_of(const Entries& entries) const;
+
+  ReplaceableDriver& driver_;
   Services services_;
   const std::size_t connections_max_ = static_cast<std::size_t>(net::descriptor_limit()) / 2;
+  FrontOptions options_;
   std::map<std::string, SharedFeed> feeds_;  // by topic
-  std::list<Entry> entries_;
+  AdoptedJournals adopted_{services_};
+  Entries entries_;
+  Entries leaving_;  // The settings no longer have them.
   std::unique_ptr<Monitor> monitor_;
 
-  std::optional<Error> cluster_error_;  // the last word of the ClusterWatch
+  std::uint64_t watch_round_ = 0;
+  std::optional<ClusterNews> news_;  // the last of that round
   std::optional<Revision> heard_revision_;
+  std::uint64_t reloads_ = 0;
+  std::string reload_problem_;
+  std::uint64_t unwritten_ = 0;  // messages that entries have ended with, on a full disk
   net::Timer tick_timer_;
   std::uint64_t ticks_ = 0;
+  Callbacks callbacks_{services_.loop};
+  ClusterWatch watch_;
 };
 
-Front::Front(const FrontOptions& options, net::Loop& loop, client::Client& client)
-    : options_(options), services_{.loop = loop, .client = client} {
-  std::set<std::string> topics;
-  for (const config::ZeromqEntry& entry : options.entries) topics.insert(entry.topic);
-  for (const std::string& topic : topics) {
-    feeds_.try_emplace(topic, services_, topic, kCacheBytes / topics.size());
-  }
-  const Entry::Hooks hooks{
-      .has_room_for_connection = [this] { return connection_count() < connections_max_; }};
-  for (const config::ZeromqEntry& entry : options.entries) {
-    entries_.emplace_back(services_, entry, feeds_.at(entry.topic), hooks);
-  }
-}
+Front::Front(net::Loop& loop, client::Client& client, ReplaceableDriver& driver,
+             JournalRoot& journals)
+    : driver_(driver),
+      services_{.loop = loop, .client = client, .journals = journals},
+      watch_(client, callbacks_.posted([this](const ClusterNews& news) { on_cluster_heard(news); })) {}
 
-// A cluster that refuses the front ends the start. One that is down, full or too old does not: the
-// front then buffers, and programs lose less than if nothing listened.
-Result<void> Front::open() {
-  run_until([this] { return heard_revision_ || cluster_error_; }, services_.loop.now() + 3s);
-  if (cluster_error_ && !may_pass(*cluster_error_)) return *cluster_error_;
-  ASSIGN_OR_RETURN(guard, open_guard(options_));
-  for (Entry& entry : entries_) RETURN_IF_ERROR(entry.open(options_.lock_folder, guard));
-  ASSIGN_OR_RETURN(monitor, Monitor::open(options_.monitor, report(), guard));
-  monitor_ = std::move(monitor);
-  if (options_.monitor.http) monitor_->show_subscribers(services_.client);
-  for (const Entry& entry : entries_) logging::info("serving {}", entry.settings().label());
+// --- settings -----------------------------------------------------------------------------------
+
+Result<void> Front::open(const Setup& setup) {
+  RETURN_IF_ERROR(services_.journals.open());
+  services_.journal_room.limit = services_.journals.measure_room(0);
+  adopted_.search();
+  RETURN_IF_ERROR(take_over(setup));
   tick();
   return {};
 }
 
+void Front::reload(const std::function<Result<FrontOptions>()>& read_options) {
+  auto loading = std::async(std::launch::async, [&read_options]() -> Result<Setup> {
+    ASSIGN_OR_RETURN(options, read_options());
+    return Setup::load(std::move(options));
+  });
+  const auto is_loaded = [&loading] { return loading.wait_for(0s) == std::future_status::ready; };
+  run_until(services_.loop, is_loaded, Instant::never());
+  const Result<Setup> setup = loading.get();
+  const Result<void> changed = setup ? change_to(*setup) : setup.error();
+  if (changed) {
+    logging::info("has read its settings again");
+  } else {
+    logging::warn("keeps its old settings: {}", changed.error().message);
+  }
+  reload_problem_ = changed ? "" : changed.error().message;
+  ++reloads_;
+  monitor_->update(report());
+}
+
+Result<void> Front::change_to(const Setup& setup) {
+  const JournalOptions& journal = setup.options.journal;
+  if (journal.dir != options_.journal.dir || journal.bytes_max != options_.journal.bytes_max)
+    return Error{ErrorCode::configuration, "another journal needs a new process of the front"};
+  Result<void> taken = take_over(setup);
+  if (!taken) std::ignore = watch_cluster(options_);
+  end_leaving_entries();
+  return taken;
+}
+
+// All that can fail comes first. New entries open before old ones close, so that a program whose
+// entry has changed connects again at once.
+Result<void> Front::take_over(const Setup& setup) {
+  RETURN_IF_ERROR(watch_cluster(setup.options));
+  ASSIGN_OR_RETURN(fresh, open_new_entries(setup));
+  RETURN_IF_ERROR(open_monitor(setup, fresh));
+
+  for (std::size_t i = 0; i < fresh.size(); ++i) {
+    const config::ZeromqEntry& settings = setup.options.entries[i];
+    if (fresh[i]) {
+      logging::info("serving {}", settings.label());
+      continue;
+    }
+    const auto kept = entry_for(settings);
+    fresh[i] = std::move(*kept);
+    entries_.erase(kept);
+    fresh[i]->readmit(settings, setup.admissions[i]);
+  }
+  leaving_ = std::exchange(entries_, std::move(fresh));
+  options_ = setup.options;
+  services_.journals.set_reserve(options_.journal.reserve);
+  start_what_is_prepared();
+  monitor_->update(report());
+  return {};
+}
+
+// A cluster that refuses the entries is an error. One that is down, full or too old is not: the
+// front then fills its journal, and programs lose less than if nothing listened.
+Result<void> Front::watch_cluster(const FrontOptions& options) {
+  RETURN_IF_ERROR(driver_.use(options.cluster));
+  watch_round_ = watch_.watch(options.entries);
+  news_.reset();
+  run_until(services_.loop, [this] { return news_.has_value(); }, services_.loop.now() + 3s);
+  if (news_ && news_->error && !may_pass(*news_->error)) return *news_->error;
+  return {};
+}
+
+Front::Entries::iterator Front::entry_for(const config::ZeromqEntry& settings) {
+  return std::ranges::find_if(entries_, [&](const auto& entry) { return entry->can_serve(settings); });
+}
+
+// The result has null where an entry stays. The loop does not turn, so none has a connection yet.
+Result<Front::Entries> Front::open_new_entries(const Setup& setup) {
+  std::set<std::string> topics;
+  for (const config::ZeromqEntry& settings : setup.options.entries) topics.insert(settings.topic);
+  const Entry::Hooks hooks{
+      .has_room_for_connection = [this] { return connection_count() < connections_max_; },
+      .search_journals = [this] { adopted_.search(); }};
+  Entries fresh(setup.options.entries.size());
+  for (std::size_t i = 0; i < fresh.size(); ++i) {
+    const config::ZeromqEntry& settings = setup.options.entries[i];
+    if (entry_for(settings) != entries_.end()) continue;
+    const std::string& topic = settings.topic;
+    feeds_.try_emplace(topic, services_, topic, kCacheBytes / topics.size());
+    fresh[i] = std::make_unique<Entry>(services_, settings, feeds_.at(topic), hooks);
+    RETURN_IF_ERROR(fresh[i]->open(setup.options.lock_folder, setup.admissions[i]));
+  }
+  return fresh;
+}
+
+Result<void> Front::open_monitor(const Setup& setup, const Entries& fresh) {
+  const FrontOptions& options = setup.options;
+  const bool has_same_users = options.local_users.words() == options_.local_users.words();
+  if (monitor_ && options.monitor == options_.monitor && has_same_users) return {};
+  ASSIGN_OR_RETURN(monitor, Monitor::open(options.monitor, report_of(monitor_ ? entries_ : fresh), setup.guard, monitor_.get()));
+  if (options.monitor.http) monitor->show_subscribers(services_.client);
+  monitor_ = std::move(monitor);
+  return {};
+}
+
+// An entry keeps its address lock until another can adopt its journal.
+void Front::end_leaving_entries() {
+  stop_entries(services_.loop, leaving_);
+  const auto is_closed = [this] { return !services_.journals.is_closing(); };
+  run_until(services_.loop, is_closed, services_.loop.now() + 5s);
+  for (const auto& entry : leaving_) unwritten_ += entry->journal().unwritten_count();
+  leaving_.clear();
+  adopted_.search();
+  std::erase_if(feeds_, [this](const auto& feed) {
+    return std::ranges::count(options_.entries, feed.first, &config::ZeromqEntry::topic) == 0;
+  });
+}
+
+// --- serving ------------------------------------------------------------------------------------
+
 void Front::on_cluster_heard(const ClusterNews& news) {
-  if (news.error && !cluster_error_ && monitor_) logging::warn("{}", news.error->message);
-  if (!news.error && cluster_error_) logging::info("the cluster answers again");
-  cluster_error_ = news.error;
+  if (news.round != watch_round_) return;
+  const bool had_error = news_ && news_->error;
+  if (news.error && !had_error && monitor_) logging::warn("{}", news.error->message);
+  if (!news.error && had_error) logging::info("the cluster answers again");
+  news_ = news;
   if (!news.revision) return;
 
   // A cluster that was wiped gives the same revisions to other messages.
@@ -109,128 +224,109 @@ void Front::on_cluster_heard(const ClusterNews& news) {
   }
   services_.heard_at = services_.loop.now();
   services_.timeline.note(*news.revision, services_.heard_at);
-  for (Entry& entry : entries_) {
-    if (news.prepared.contains(entry.settings().topic)) entry.start();
-  }
+  start_what_is_prepared();
 }
 
-// Errands end on other threads, which do not wake the loop. So a wait with a deadline looks often.
-void Front::run_until(const std::function<bool()>& is_done, Instant deadline) {
-  const Duration wait_max = deadline == Instant::never() ? kTickInterval : Duration(5ms);
-  while (!is_done() && services_.loop.now() < deadline) services_.loop.turn(wait_max);
+void Front::start_what_is_prepared() {
+  if (!monitor_) return;  // The front does not know its entries yet.
+  const auto is_ready = [this](const std::string& topic) {
+    return (news_ && news_->prepared.contains(topic)) ||
+           std::ranges::count(options_.entries, topic, &config::ZeromqEntry::topic) == 0;
+  };
+  adopted_.start(is_ready);
+  for (const auto& entry : entries_) {
+    if (is_ready(entry->settings().topic)) entry->start();
+  }
 }
 
 void Front::tick() {
   tick_timer_ = services_.loop.after(kTickInterval, [this] { tick(); });
+  services_.journal_room.limit = services_.journals.measure_room(services_.journal_room.bytes);
+  if (++ticks_ % kTicksBetweenSearches == 0) adopted_.search();
+  start_what_is_prepared();
+  adopted_.tick();
+  services_.large_inputs.tick(role_bytes());
   for (auto& [topic, feed] : feeds_) feed.tick();
-  for (Entry& entry : entries_) entry.tick();
-  limit_memory();
-  if (++ticks_ % (Monitor::kUpdateInterval / kTickInterval) == 0) monitor_->update(report());
-}
-
-void Front::limit_memory() {
-  std::vector<Connection*> holders;
-  std::size_t bytes = 0;
-  for (const Entry& entry : entries_) {
-    for (const auto& [id, connection] : entry.connections()) {
-      if (connection->held_bytes() > 0) holders.push_back(connection.get());
-      bytes += connection->held_bytes();
-    }
-  }
-  if (bytes <= kConnectionBytesMax) return;
-  std::ranges::sort(holders, {}, &Connection::held_bytes);
-  for (; bytes > kConnectionBytesMax; holders.pop_back()) {
-    bytes -= holders.back()->held_bytes();
-    holders.back()->refuse(PeerRefusal::too_many_connections,
-                           "the connections hold 256 MiB of unfinished messages, prefixes and "
-                           "unread replies, and this one held the most");
-  }
+  for (const auto& entry : entries_) entry->tick();
+  for (const auto& entry : leaving_) entry->tick();
+  if (ticks_ % (Monitor::kUpdateInterval / kTickInterval) == 0) monitor_->update(report());
 }
 
 std::size_t Front::connection_count() const {
   std::size_t count = 0;
-  for (const Entry& entry : entries_) count += entry.connections().size();
+  for (const auto& entry : entries_) count += entry->connections().size();
   return count;
 }
 
-Report Front::report() const {
-  Report report{.version = PAXLEDGER_VERSION, .pid = ::getpid()};
-  if (cluster_error_) report.cluster_problem = cluster_error_->message;
-  for (const Entry& entry : entries_) {
-    report.entries.push_back(entry.report());
-    if (report.cluster_problem.empty()) report.cluster_problem = entry.publisher().problem();
+std::size_t Front::role_bytes() const {
+  std::size_t bytes = 0;
+  for (const auto& entry : entries_) {
+    for (const auto& [id, connection] : entry->connections()) {
+      if (connection->role() != nullptr) bytes += connection->role()->held_bytes();
+    }
   }
+  return bytes;
+}
+
+Report Front::report_of(const Entries& entries) const {
+  Report report{.version = PAXLEDGER_VERSION,
+                .pid = ::getpid(),
+                .journal_dir = services_.journals.options().dir,
+                .journal_bytes_max = services_.journals.bytes_max(),
+                .journal_problem = services_.journals.problem(),
+                .reloads = reloads_,
+                .reload_problem = reload_problem_};
+  if (news_ && news_->error) report.cluster_problem = news_->error->message;
+  for (const auto& entry : entries) entry->add_to(report);
+  adopted_.add_to(report);
   return report;
-}
-
-// --- stopping -----------------------------------------------------------------------------------
-
-bool Front::has_stored_all() const {
-  return std::ranges::all_of(entries_,
-                             [](const Entry& entry) { return entry.publisher().queue().empty(); });
-}
-
-// The roles end their connections when they are done. Those that are not by `shut_at` get no more
-// output, and are read until their programs hang up.
-void Front::stop_side(Side side, Instant shut_at, Instant give_up_at) {
-  const auto is_done = [&] {
-    for (Entry& entry : entries_) entry.hand_over_if_done();
-    const auto is_busy = [side](const Entry& entry) { return entry.has_connections(side); };
-    return std::ranges::none_of(entries_, is_busy) && has_stored_all();
-  };
-  for (Entry& entry : entries_) entry.drain(side);
-  run_until(is_done, shut_at);
-  for (Entry& entry : entries_) entry.shut(side);
-  run_until(is_done, give_up_at);
 }
 
 Result<void> Front::stop() {
   logging::info("stopping");
-  const Instant began = services_.loop.now();
-  // A front that stops needs room for what waits in its sockets.
-  services_.backlogs.limit = 2 * BacklogSum::kBytesMax;
-  for (Entry& entry : entries_) entry.review_backlog();
-  stop_side(Side::senders, began + 4s, began + 5s);
-  for (Entry& entry : entries_) entry.reset_senders();
-  // The subscribers get the last messages that were stored.
-  run_until([] { return false; }, services_.loop.now() + 20ms);
-  const Instant readers_began = services_.loop.now();
-  stop_side(Side::readers, readers_began + 1500ms, began + 7s);
+  stop_entries(services_.loop, entries_);
+  const std::uint64_t waiting = report().held().messages;
+  std::uint64_t unwritten = 0;
+  for (const auto& entry : entries_) unwritten += entry->journal().unwritten_count();
+  tick_timer_.cancel();
+  callbacks_.drop_all();
+  adopted_.close();
+  const auto is_done = [this] { return !services_.journals.is_closing() && services_.errands.empty(); };
+  run_until(services_.loop, is_done, services_.loop.now() + 1s);
 
-  for (Entry& entry : entries_) entry.finish();
-  run_until([this] { return services_.errands.empty(); }, services_.loop.now() + 1s);
-  const std::uint64_t unconfirmed = report().held().messages;
-  if (unconfirmed == 0) {
-    logging::info("stopped with all messages stored");
-    return {};
+  if (waiting == 0) logging::info("stopped with all messages stored");
+  if (waiting > unwritten) {
+    logging::info("stopped with {} messages in {}, which the next front stores", waiting - unwritten,
+                  services_.journals.options().dir.string());
   }
-  return Error{ErrorCode::timeout, "stopped with " + std::to_string(unconfirmed) +
-                                       " messages that the cluster has not confirmed"};
+  if (unwritten + unwritten_ == 0) return {};
+  return Error{ErrorCode::timeout, "lost " + std::to_string(unwritten + unwritten_) +
+                                       " messages, because the journal could not be written"};
 }
 
 }  // namespace
 
-Result<void> serve(const FrontOptions& options, client::Client& client,
-                   const std::function<bool()>& must_stop) {
+Result<void> serve(FrontOptions options, const std::function<Result<FrontOptions>()>& read_options,
+                   const std::function<Order()>& next_order) {
+  ASSIGN_OR_RETURN(setup, Setup::load(std::move(options)));
   net::Loop loop;
-  Front front(options, loop, client);
-  const Callbacks callbacks(loop);
-  const auto heard = [&front](const ClusterNews& news) { front.on_cluster_heard(news); };
-  const ClusterWatch watch(client, options.entries, callbacks.posted(heard));
+  auto own_driver = std::make_unique<ReplaceableDriver>();
+  ReplaceableDriver& driver = *own_driver;
+  RETURN_IF_ERROR(driver.use(setup.options.cluster));
+  client::Client client(setup.options.cluster, client::Host::real(), std::move(own_driver));
+  JournalRoot journals(setup.options.journal);
+  Front front(loop, client, driver, journals);
 
-  Result<void> served = front.open();
+  Result<void> served = front.open(setup);
   if (served) {
-    Instant ask_at;
-    front.run_until([&] {
-      if (loop.now() < ask_at) return false;
-      ask_at = loop.now() + kTickInterval / 2;
-      return must_stop();
-    });
+    for (Order order = Order::none; order != Order::stop && front.has_work(); order = next_order()) {
+      if (order == Order::reload) front.reload(read_options);
+      const Instant ask_at = loop.now() + kTickInterval / 2;
+      while (loop.now() < ask_at) loop.turn(kTickInterval);
+    }
     served = front.stop();
   }
-  if (const std::filesystem::path& socket = options.monitor.socket_file; !socket.empty()) {
-    leave_last_report(socket.parent_path(), front.report());
-  }
+  journals.finish();
   client.close();  // Closing ends the calls of the watch, and all callbacks.
   return served;
 }

@@ -12,10 +12,16 @@ namespace paxledger::zeromq {
 // The locks and held messages of a killed front are free again after this time.
 inline constexpr std::uint64_t kLeaseTtlMs = 3000;
 
+class Journal;
+class JournalRoot;
+
 struct Services {
   net::Loop& loop;
   client::Client& client;
-  BacklogSum backlogs;
+  JournalRoot& journals;
+  BacklogSum journal_room;  // the unconfirmed messages, on the disk
+  BacklogSum window_room{.limit = std::uint64_t{32} << 20};  // the first of them, in memory
+  std::vector<const Journal*> adopted_journals;  // the oldest first
   LargeInputs large_inputs;
   Timeline timeline;
   Errands errands;

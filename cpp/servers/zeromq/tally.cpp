@@ -1,16 +1,21 @@
 #include "servers/zeromq/tally.hpp"
 
 #include "base/logging/log.hpp"
+#include "network/config/letters.hpp"
 
 namespace paxledger::zeromq {
 
 Tally::Tally(const net::Loop& loop, const config::ZeromqEntry& entry)
-    : counters{.address = entry.address.text(),
-               .topic = entry.topic,
-               .group = entry.group,
-               .subscriber = entry.subscriber},
+    : Tally(loop, EntryReport{.address = entry.address.text(),
+                              .topic = entry.topic,
+                              .group = entry.group,
+                              .subscriber = entry.subscriber}) {}
+
+Tally::Tally(const net::Loop& loop, EntryReport names)
+    : counters(std::move(names)),
       loop_(&loop),
-      label_(entry.label()) {}
+      label_("the entry " + config::address_as_typed(counters.address) + " (topic " +
+             config::as_typed(counters.topic) + ")") {}
 
 void Tally::refuse(PeerRefusal reason, const std::string& why) {
   ++counters.refused_peers[std::string(to_string(reason))];

@@ -13,6 +13,7 @@ namespace paxledger::zeromq {
 class Tally {
  public:
   Tally(const net::Loop& loop, const config::ZeromqEntry& entry);
+  Tally(const net::Loop& loop, EntryReport names);
 
   // `why` completes "closed a connection: ".
   void refuse(PeerRefusal reason, const std::string& why);

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <list>
 #include <map>
 
 #include "base/prng.hpp"
@@ -112,7 +113,39 @@ TEST(PublishQueue, SendsOnlyFullBatchesBehindOneThatIsUnderWay) {
   EXPECT_EQ(take_commands(queue).size(), PublishQueue::kBatchesUnderWayMax - 1);
 }
 
-TEST(PublishQueue, TakesANewCounterWhenTheClusterHasLostTheOldOne) {
+TEST(PublishQueue, ContinuesAfterACrashAlthoughAnOldBatchEndsInsideANewOne) {
+  for (int stored_late = 1; stored_late <= 9; ++stored_late) {
+    FakeCluster cluster;
+    PublishQueue crashed("topic", 1);
+    PublishQueue next("topic", 1);
+    std::vector<std::string> all;
+    for (int i = 0; i < 9; ++i) {
+      all.push_back(std::to_string(i));
+      if (i < stored_late) crashed.add(all.back(), {});
+      next.add(all.back(), {});
+    }
+    const std::vector<Flight> late = take_commands(crashed);
+    cluster.run(late.at(0));
+    finish(next, cluster);
+    cluster.run(late.at(0));
+    std::erase(cluster.messages, "");
+    EXPECT_EQ(cluster.messages, all);
+  }
+}
+
+TEST(PublishQueue, StoresWhatFollowsAGap) {
+  PublishQueue queue("topic", 1);
+  FakeCluster cluster;
+  queue.add("before", {});
+  finish(queue, cluster);
+  queue.skip_to(7);
+  queue.add("after", {});
+  finish(queue, cluster);
+  EXPECT_EQ(cluster.messages, (std::vector<std::string>{"before", "", "after", ""}));
+  EXPECT_EQ(queue.confirmed(), 8U);
+}
+
+TEST(PublishQueue, ContinuesWhenTheClusterHasLostTheCounter) {
   PublishQueue queue("topic", 1);
   FakeCluster cluster;
   queue.add("before", {});
@@ -163,14 +196,15 @@ TEST(PublishQueue, MakesAValidCommandOfTheLargestValueWithoutParts) {
 
 TEST(Backlog, AnEntryThatIsStuckTakesHalfAndLeavesRoomForOthers) {
   constexpr std::size_t kMiB = std::size_t{1} << 20;
-  BacklogSum sum;
-  std::vector<Backlog> entries(8, Backlog(sum));
+  BacklogSum sum{.limit = 64 * kMiB};
+  std::list<Backlog> entries;
   std::vector<std::size_t> taken;
-  for (Backlog& entry : entries) {
-    for (taken.push_back(0); !entry.is_full(); ++taken.back()) entry.add(kMiB);
+  while (entries.size() < 8) {
+    Backlog& entry = entries.emplace_back(sum);
+    for (taken.push_back(0); !entry.is_full(); ++taken.back()) entry.set(entry.bytes() + kMiB);
   }
   EXPECT_EQ(taken, (std::vector<std::size_t>{32, 16, 8, 4, 2, 1, 1, 1}));
-  entries.back().remove(kMiB);
+  entries.back().set(0);
   EXPECT_FALSE(entries.back().is_full());
 }
 

@@ -1,5 +1,7 @@
 #include "servers/zeromq/logic/publish_queue.hpp"
 
+#include <algorithm>
+
 #include "core/kv/transactions/transaction_results.hpp"
 
 namespace paxledger::zeromq {
@@ -7,13 +9,6 @@ namespace {
 
 constexpr std::size_t kOverheadBytes = 4;    // what a message counts as, beside its value
 constexpr std::size_t kCallbackBytes = 128;  // what a callback counts as
-// The counter of a front that has crashed is deleted after this time.
-constexpr std::uint64_t kCounterTtlMs = std::uint64_t{7} * 24 * 3600 * 1000;
-
-// The value always has the same size, as the cursor of a group does.
-std::string counter_value(std::uint64_t count) {
-  return kv::GroupKeys::cursor_value(Revision(count));
-}
 
 }  // namespace
 
@@ -22,6 +17,15 @@ PublishQueue::PublishQueue(std::string_view topic, std::uint64_t id)
 
 std::string PublishQueue::counter_key() const {
   return kv::with_number(topic_ + "#front/", Revision(id_));
+}
+
+// The value always has the same size, as the cursor of a group does.
+std::string PublishQueue::counter_value(std::uint64_t count) {
+  return kv::GroupKeys::cursor_value(Revision(count));
+}
+
+std::uint64_t PublishQueue::parse_counter(std::string_view value) {
+  return kv::GroupKeys::parse_cursor(value).value();
 }
 
 std::string PublishQueue::transaction_of(std::uint64_t begin, std::uint64_t end) const {
@@ -33,15 +37,14 @@ std::string PublishQueue::transaction_of(std::uint64_t begin, std::uint64_t end)
   const kv::Condition is_at_begin{.target = Target::value, .keys = {key}, .value = before};
   return kv::TransactionWriter()
       .when(begin == 0 ? is_missing : is_at_begin)
-      .then({.kind = kv::Step::Kind::put, .keys = {key}, .value = after, .ttl_ms = kCounterTtlMs})
+      .then({.kind = kv::Step::Kind::put, .keys = {key}, .value = after})
       .otherwise({.kind = kv::Step::Kind::get, .keys = {key}})
       .encode();
 }
 
-std::size_t PublishQueue::count() const {
-  std::size_t count = 0;
-  for (const Batch& batch : batches_) count += batch.count;
-  return count;
+void PublishQueue::skip_to(std::uint64_t index) {
+  invariant(empty(), "a queue has no gap between its batches");
+  confirmed_ = end_ = std::max(end_, index);
 }
 
 PublishQueue::Batch& PublishQueue::open_batch(Instant now) {
@@ -55,6 +58,7 @@ void PublishQueue::count_added(std::size_t bytes, Stored stored) {
     bytes += kCallbackBytes;
     batch.callbacks.emplace_back(batch.count, std::move(stored));
   }
+  ++end_;
   batch.bytes += bytes;
   bytes_ += bytes;
   if (++batch.count == kv::kBatchMessagesMax) batch.is_closed = true;
@@ -116,10 +120,6 @@ bool PublishQueue::may_send_next() const {
 
 std::optional<PublishQueue::Command> PublishQueue::next() {
   if (must_resend_ && under_way_ == 0) {
-    if (std::exchange(is_counter_lost_, false)) {
-      ++id_;
-      confirmed_ = 0;
-    }
     sent_ = 0;
     must_resend_ = false;
     is_retrying_ = true;
@@ -132,7 +132,8 @@ std::optional<PublishQueue::Command> PublishQueue::next() {
   ++under_way_;
   batch.is_closed = true;
   const std::uint64_t end = begin + batch.count;
-  return Command{{end, confirmed_}, batch.messages.writer().encode(transaction_of(begin, end))};
+  const std::uint64_t expected = begin == confirmed_ ? counted_ : begin;
+  return Command{{end}, batch.messages.writer().encode(transaction_of(expected, end))};
 }
 
 std::optional<PublishQueue::Counter> PublishQueue::counter_in(const Attempt& attempt,
@@ -145,32 +146,26 @@ std::optional<PublishQueue::Counter> PublishQueue::counter_in(const Attempt& att
   ByteReader in(entries.view());
   const kv::Entry entry = kv::read_entry(in);
   if (in.failed()) return std::nullopt;
-  return Counter{kv::GroupKeys::parse_cursor(entry.value).value(), entry.revision};
+  return Counter{parse_counter(entry.value), entry.revision};
 }
 
-std::size_t PublishQueue::on_answer(const Attempt& attempt, const std::optional<Counter>& counter) {
+void PublishQueue::on_answer(const Attempt& attempt, const std::optional<Counter>& counter) {
   invariant(under_way_ > 0, "each command has one answer");
   --under_way_;
-  const std::uint64_t confirmed_before = confirmed_;
-  if (counter && counter->count >= attempt.confirmed && is_between_batches(counter->count)) {
-    confirm(*counter);
-  } else if (counter) {
-    is_counter_lost_ = true;
-  }
-  if (attempt.end > confirmed_ || is_counter_lost_) must_resend_ = true;
-  return confirmed_ - confirmed_before;
-}
-
-bool PublishQueue::is_between_batches(std::uint64_t count) const {
-  std::uint64_t end = confirmed_;
-  for (auto batch = batches_.begin(); end < count && batch != batches_.end(); ++batch) {
-    end += batch->count;
-  }
-  return count <= confirmed_ || count == end;
+  if (counter) confirm(*counter);
+  // A late answer has an old counter, but then a later one has confirmed its batch.
+  if (counter && (counter->count == confirmed_ || attempt.end > confirmed_))
+    counted_ = counter->count;
+  if (attempt.end > confirmed_) must_resend_ = true;
 }
 
 void PublishQueue::confirm(const Counter& counter) {
-  while (confirmed_ < counter.count) {
+  while (confirmed_ < counter.count && !batches_.empty()) {
+    if (confirmed_ + batches_.front().count > counter.count) {
+      halve_first();
+      must_resend_ = true;
+      continue;
+    }
     const std::uint64_t first_number = counter.revision.value() - (counter.count - confirmed_) + 1;
     Batch batch = std::move(batches_.front());
     batches_.pop_front();
@@ -184,10 +179,16 @@ void PublishQueue::confirm(const Counter& counter) {
     if (spares_.size() < kBatchesUnderWayMax) spares_.push_back(std::move(batch.messages));
     if (batches_.empty()) spares_.clear();
   }
+  if (batches_.empty()) skip_to(counter.count);
 }
 
 bool PublishQueue::split_first() {
   if (under_way_ > 0 || batches_.empty() || batches_.front().count < 2) return false;
+  halve_first();
+  return true;
+}
+
+void PublishQueue::halve_first() {
   Batch& rest = batches_.front();
   Batch half{.messages = rest.messages.take_first_half(), .since = rest.since, .is_closed = true};
   half.count = half.messages.size();
@@ -200,7 +201,6 @@ bool PublishQueue::split_first() {
         .callbacks.emplace_back(is_in_half ? index : index - half.count, std::move(callback));
   }
   batches_.push_front(std::move(half));
-  return true;
 }
 
 }  // namespace paxledger::zeromq

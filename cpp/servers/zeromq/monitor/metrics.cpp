@@ -12,7 +12,7 @@ using net::MetricsText;
 
 // A series that vanished with its last connection would look like one that is not scraped.
 constexpr auto kServedSocketTypes = std::to_array<std::string_view>(
-    {"PUB", "XPUB", "PUSH", "REQ", "DEALER", "SUB", "XSUB", "PULL", "REP"});
+    {"PUB", "XPUB", "PUSH", "REQ", "DEALER", "SUB", "XSUB", "PULL", "REP", "ROUTER"});
 
 // The value is spelled as in the metrics of a node, so that a query can join the two by `topic`.
 MetricsText::Label label(std::string_view name, std::string_view value) {
@@ -65,6 +65,11 @@ std::string front_metrics(const Report& report) {
              report.is_stalled);
   text.gauge("cluster_problem", "Whether the cluster takes no writes of this front.",
              !report.cluster_problem.empty());
+  text.gauge("journal_bytes", "Size of the journal's files.", report.journal_bytes);
+  text.gauge("journal_problem", "Whether the journal cannot be written, or was damaged.",
+             !report.journal_problem.empty());
+  text.gauge("reload_problem", "Whether the front has refused its last new settings.",
+             !report.reload_problem.empty());
   EntryMetrics each(text, report.entries);
   each.add("connecting", "Whether the program of a connect entry does not answer.",
            [](const EntryReport& entry) { return entry.state == EntryState::connecting; });
@@ -88,7 +93,7 @@ std::string front_metrics(const Report& report) {
            &EntryReport::buffered_bytes);
   each.add("buffered_seconds", "How long the oldest of these bytes has waited.",
            &EntryReport::buffered_s);
-  each.add("paused", "Whether the front has stopped reading, because its buffer is full.",
+  each.add("paused", "Whether the front has stopped reading, because its journal is full.",
            &EntryReport::is_paused);
   each.add("pauses_total", "Times that the front has stopped reading.", &EntryReport::pauses);
   each.add_by("reason", "refused_messages_total", "Messages that were not stored.",
@@ -100,6 +105,10 @@ std::string front_metrics(const Report& report) {
       [](const EntryReport& entry) { return with_zeros(entry.refused_peers, kPeerRefusalNames); });
   each.add("gaps_total", "Times that a reader skipped messages which the history lacked.",
            &EntryReport::gaps);
+  each.add("circles", "Connections of readers in a row that have finished no message.",
+           &EntryReport::circles);
+  each.add("lost_links_total", "Readers that were given up, because their machine was silent.",
+           &EntryReport::lost_links);
   each.add("warnings", "Warnings that /status has for the entry.",
            [](const EntryReport& entry) { return entry.warnings.size(); });
   return text.take();

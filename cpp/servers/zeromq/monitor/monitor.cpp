@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <map>
 #include <mutex>
 #include <utility>
 
@@ -55,11 +56,18 @@ class Monitor::Server {
     if (has_socket_file()) ::unlink(options_.socket_file.c_str());
   }
 
-  Result<void> open() {
+  void continue_times_of(const Server& previous) {
+    started_ = previous.started_;
+    events_ = previous.events_;
+  }
+
+  Result<void> open(const Server* previous) {
     const bool has_file = !options_.socket_file.empty();
     if (options_.http) {
-      ASSIGN_OR_RETURN(
-          socket, listen_at_port(*options_.http, has_file && has_listener(options_.socket_file)));
+      const auto before = previous != nullptr ? previous->options_.http : std::nullopt;
+      const bool is_shared = previous != nullptr ? before && before->port == options_.http->port
+                                                 : has_file && has_listener(options_.socket_file);
+      ASSIGN_OR_RETURN(socket, listen_at_port(*options_.http, is_shared));
       RETURN_IF_ERROR(at_port_.open(std::move(socket), {options_.token, guard_}));
     }
     return has_file ? take_socket_file() : Result<void>();
@@ -68,12 +76,11 @@ class Monitor::Server {
   void store(Report report) {
     const auto now = MonitorClock::now();
     const std::scoped_lock lock(mutex_);
-    events_.resize(report.entries.size());
-    for (std::size_t i = 0; i < events_.size(); ++i) {
-      const EntryReport& entry = report.entries[i];
-      events_[i].refused_message.observe(sum_of(entry.refused_messages), now);
-      events_[i].refused_peer.observe(sum_of(entry.refused_peers), now);
-      events_[i].gap.observe(entry.gaps, now);
+    for (const EntryReport& entry : report.entries) {
+      Events& events = events_[{entry.address, entry.topic}];
+      events.refused_message.observe(sum_of(entry.refused_messages), now);
+      events.refused_peer.observe(sum_of(entry.refused_peers), now);
+      events.gap.observe(entry.gaps, now);
     }
     report_ = std::move(report);
     reported_ = now;
@@ -126,24 +133,24 @@ class Monitor::Server {
     report.uptime_s = seconds_of(now - started_);
     report.age_s = seconds_of(now - reported_);
     report.is_stalled = now - reported_ > kStallTime;
-    for (std::size_t i = 0; i < events_.size(); ++i) {
-      EntryReport& entry = report.entries[i];
-      entry.refused_message_age_s = events_[i].refused_message.age_s(now);
-      entry.refused_peer_age_s = events_[i].refused_peer.age_s(now);
-      entry.gap_age_s = events_[i].gap.age_s(now);
+    for (EntryReport& entry : report.entries) {
+      const Events& events = events_.at({entry.address, entry.topic});
+      entry.refused_message_age_s = events.refused_message.age_s(now);
+      entry.refused_peer_age_s = events.refused_peer.age_s(now);
+      entry.gap_age_s = events.gap.age_s(now);
     }
     return report;
   }
 
   const MonitorOptions options_;
   const std::shared_ptr<net::LocalGuard> guard_;
-  const MonitorClock::time_point started_ = MonitorClock::now();
+  MonitorClock::time_point started_ = MonitorClock::now();
   const std::shared_ptr<SubscriberSurvey> subscribers_ = std::make_shared<SubscriberSurvey>();
   ino_t socket_inode_ = 0;
   mutable std::mutex mutex_;  // guards the next three
   Report report_;
   MonitorClock::time_point reported_;
-  std::vector<Events> events_;  // one for each entry
+  std::map<std::pair<std::string, std::string>, Events> events_;  // by address and topic
   // Declared last, so that their threads end before the members that they use.
   net::StatusServer at_port_{[this](net::StatusPage page) { return render(page); }};
   net::StatusServer at_file_{[this](net::StatusPage page) { return render(page); }};
@@ -189,11 +196,12 @@ Result<MonitorOptions> MonitorOptions::of_options(const std::string& http,
 }
 
 Result<std::unique_ptr<Monitor>> Monitor::open(const MonitorOptions& options, Report first,
-                                               std::shared_ptr<net::LocalGuard> guard) {
+                                               std::shared_ptr<net::LocalGuard> guard, const Monitor* previous) {
   invariant(!options.http || !options.token.empty() || guard, "pages have a token or a guard");
   auto server = std::make_unique<Server>(options, std::move(guard));
+  if (previous != nullptr) server->continue_times_of(*previous->server_);
   server->store(std::move(first));
-  RETURN_IF_ERROR(server->open());
+  RETURN_IF_ERROR(server->open(previous != nullptr ? previous->server_.get() : nullptr));
   net::notify_started();
   return std::unique_ptr<Monitor>(new Monitor(std::move(server)));
 }

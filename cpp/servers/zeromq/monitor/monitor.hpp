@@ -37,6 +37,8 @@ struct MonitorOptions {
   std::string token;                // if set, /status and /metrics at `http` need it
   std::optional<Duration> history;  // that setting, if it is a known duration
 
+  bool operator==(const MonitorOptions&) const = default;
+
   // For a front that serves the entries of a cluster.yaml. Errors: configuration.
   [[nodiscard]] static Result<MonitorOptions> of_cluster(const config::Configuration& cluster);
   // For a front that serves the entry of its options. Each of the two may be empty.
@@ -51,10 +53,12 @@ class Monitor {
   static constexpr std::chrono::seconds kStallTime{5};
 
   // Announces that the front serves, to `paxledger up` and to systemd. So call it once all entries
-  // are open. `guard` protects the pages at `options.http` if they have no token.
+  // are open. `guard` protects the pages at `options.http` if they have no token. It takes the
+  // place of `previous`, if that is set, and continues its times.
   // Errors: io; the message names the address.
   [[nodiscard]] static Result<std::unique_ptr<Monitor>> open(
-      const MonitorOptions& options, Report first, std::shared_ptr<net::LocalGuard> guard);
+      const MonitorOptions& options, Report first, std::shared_ptr<net::LocalGuard> guard,
+      const Monitor* previous = nullptr);
   ~Monitor();
   Monitor(const Monitor&) = delete;
   Monitor& operator=(const Monitor&) = delete;

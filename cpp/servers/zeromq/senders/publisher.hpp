@@ -1,61 +1,56 @@
-// Stores the messages of one entry: it sends the commands of a PublishQueue, and never gives up.
+// Takes the messages of one entry into its journal, and says when their senders must wait.
+//
+// A PUB socket drops what the front does not read, so it waits only for a full journal. A PUSH
+// socket can wait without a loss. While the cluster stores, it gets no faster than that, so a flood
+// does not fill the disk. While the cluster stores nothing, it too goes on into the journal.
 #pragma once
 
-#include "client/bus/upload.hpp"
-#include "servers/zeromq/logic/publish_queue.hpp"
-#include "servers/zeromq/services.hpp"
-#include "servers/zeromq/tally.hpp"
+#include "servers/zeromq/entry_parts.hpp"
+#include "servers/zeromq/senders/forwarder.hpp"
 
 namespace paxledger::zeromq {
 
 class Publisher {
  public:
-  // `resume` is called whenever a full backlog has room again.
-  Publisher(Services& services, Tally& tally, std::string_view topic, std::function<void()> resume);
+  struct Hooks {
+    std::function<void()> resume;         // Senders that had to wait may have room.
+    std::function<void()> lose_requests;  // as in Forwarder::Hooks
+  };
 
-  // Begins to store. Before that, messages are only buffered: the topic needs its readers first.
-  void start();
-  // As PublishQueue::add(). The messages of one turn of the loop share a command. If a large value
-  // is all of `buffer`, this takes that string instead of a copy.
-  void add(std::string_view value, std::string& buffer, PublishQueue::Stored stored = {});
-  // Call it when other entries, or a new limit, may have made room.
-  void review_backlog();
-  // Only buffers while `must_wait` returns true, but no longer than `time_max`.
-  void hold_while(std::function<bool()> must_wait, Duration time_max);
-  // Deletes the counter. Precondition: the queue is empty, and stays so.
+  Publisher(const EntryParts& parts, Hooks hooks);
+
+  // `stored` may be empty, and callbacks run in the order of the values. The journal has the value
+  // at the end of this turn of the loop.
+  void add(std::string_view value, PublishQueue::Stored stored = {});
+  void add(std::string_view value, std::string& /*buffer*/, PublishQueue::Stored stored) {
+    add(value, std::move(stored));
+  }
+  void tick();
+  // Closes the journal. No message may follow.
   void finish();
 
-  [[nodiscard]] const PublishQueue& queue() const { return queue_; }
-  [[nodiscard]] const Backlog& backlog() const { return backlog_; }
-  // Returns why the last command has failed, or an empty text.
-  [[nodiscard]] const std::string& problem() const { return problem_; }
+  [[nodiscard]] bool is_full() const {
+    return backlog_.is_full() || !forwarder_.journal().problem().empty();
+  }
+  [[nodiscard]] const Publisher& backlog() const { return *this; }
+  // Returns whether a sender that loses nothing by waiting should wait.
+  [[nodiscard]] bool is_ahead() const { return is_full() || backlog_.bytes() >= ahead_bytes_; }
+
+  [[nodiscard]] Forwarder& forwarder() { return forwarder_; }
+  [[nodiscard]] const Forwarder& forwarder() const { return forwarder_; }
 
  private:
-  void check_hold(Instant deadline);
-  void send_soon();
-  void send();
-  void on_answer(const PublishQueue::Attempt& attempt, const client::Outcome& outcome);
-  void upload_next();
-  void on_uploaded(const Result<void>& stored);
-  void pause_for(std::string problem);
+  void review();
 
   Services& services_;
-  Tally& tally_;
   const std::function<void()> resume_;
-  const std::string topic_prefix_;
-  PublishQueue queue_;
-  Backlog backlog_{services_.backlogs};
+  Forwarder forwarder_;
+  Backlog backlog_{services_.journal_room};
   Callbacks callbacks_{services_.loop};
 
-  // It keeps its parts after a failure, so that a full topic does not get them again and again.
-  std::shared_ptr<client::Upload> upload_;
-  bool is_uploading_ = false;
-  bool is_started_ = false;
-  bool is_send_due_ = false;
-  net::Timer pause_;                 // after a failure
-  std::function<bool()> must_wait_;  // set during a hold
-  net::Timer hold_check_;
-  std::string problem_;
+  std::uint64_t ahead_bytes_;  // With this backlog, PUSH sockets wait.
+  bool was_ahead_ = false;
+  bool is_write_due_ = false;
 };
 
 }  // namespace paxledger::zeromq

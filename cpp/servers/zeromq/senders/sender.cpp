@@ -3,6 +3,11 @@
 #include "core/recipes/frames.hpp"
 
 namespace paxledger::zeromq {
+namespace {
+
+constexpr std::size_t kSenderBufferBytesMax = std::size_t{64} << 10;
+
+}  // namespace
 
 std::optional<std::string_view> value_of(zmtp::Event event, zmtp::Frames frames,
                                          std::size_t bytes_max, Tally& tally, std::string& buffer) {
@@ -32,11 +37,22 @@ Sender::Sender(Connection& connection, Tally& tally, Publisher& publisher)
 void Sender::on_event(zmtp::Event event, const zmtp::Decoder& decoder) {
   if (event != zmtp::Event::message && event != zmtp::Event::too_large) return;
   const auto value = value_of(event, decoder.frames(), kv::kMessageBytesMax, tally_, buffer_);
-  if (value) publisher_.add(*value, buffer_);
+  if (value) publisher_.add(*value);
+  if (buffer_.capacity() > kSenderBufferBytesMax) std::string().swap(buffer_);
+}
+
+bool Sender::accepts_input() const {
+  const bool can_wait = connection_.peer().type == zmtp::SocketType::push && !is_draining_;
+  return can_wait ? !publisher_.is_ahead() : !publisher_.is_full();
+}
+
+void Sender::drain() {
+  is_draining_ = true;
+  connection_.resume();
+  connection_.shut_in_gap();
 }
 
 void Sender::tick(Instant /*now*/) {
-  std::string().swap(buffer_);
   if (connection_.has_ignored_shut()) connection_.reset();
 }
 

@@ -18,14 +18,15 @@ class Sender final : public Role {
 
   void on_event(zmtp::Event event, const zmtp::Decoder& decoder) override;
   void tick(Instant now) override;
-  void drain() override { connection_.shut_in_gap(); }
-  [[nodiscard]] bool accepts_input() const override { return !publisher_.backlog().is_full(); }
+  void drain() override;
+  [[nodiscard]] bool accepts_input() const override;
 
  private:
   Connection& connection_;
   Tally& tally_;
   Publisher& publisher_;
   std::string buffer_;  // for value_of()
+  bool is_draining_ = false;
 };
 
 }  // namespace paxledger::zeromq

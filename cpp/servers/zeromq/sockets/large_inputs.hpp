@@ -1,12 +1,16 @@
-// Lets connections take turns with large messages, so that those fit into the front's memory.
+// Lets connections take turns with unfinished messages, so that those fit into the front's memory.
 //
-// A message takes memory from its first byte to its last. While the unfinished large ones have less
-// than kSharedBytes together, all connections read. Beyond that, only the one that is furthest
-// does, and the others wait as behind a full socket. A connection that has stalled loses its turn.
+// A message takes memory from its first byte to its last. While all have less than kSharedBytes,
+// every connection reads. Beyond that, only the one whose turn it is continues a large message, and
+// the others wait as behind a full socket. Beyond kBytesMax, all other senders wait too. The turn
+// goes to the connection that is furthest, unless that has stalled.
+//
+// No message is dropped to free memory. But beyond kBytesMax, a program that has had its turn and
+// sends nothing loses its connection, or such programs could stop the front for good.
 #pragma once
 
 #include <cstddef>
-#include <vector>
+#include <unordered_map>
 
 namespace paxledger::zeromq {
 
@@ -14,16 +18,25 @@ class Connection;
 
 class LargeInputs {
  public:
-  static constexpr std::size_t kLargeBytes = std::size_t{2} << 20;  // A smaller one never waits.
-  static constexpr std::size_t kSharedBytes = std::size_t{96} << 20;
+  static constexpr std::size_t kLargeBytes = std::size_t{64} << 10;
+  static constexpr std::size_t kSharedBytes = std::size_t{48} << 20;
+  static constexpr std::size_t kBytesMax = std::size_t{192} << 20;
 
   // Call it after each read of a connection.
   void update(Connection& connection);
-  void remove(const Connection& connection);
+  void remove(Connection& connection) { set(connection, 0); }
+  // `role_bytes` is the sum of Role::held_bytes().
+  void tick(std::size_t role_bytes);
   [[nodiscard]] bool may_read(const Connection& connection) const;
 
  private:
-  std::vector<Connection*> connections_;  // those within a large message
+  void set(Connection& connection, std::size_t bytes);
+  void pass_turn();
+
+  std::unordered_map<Connection*, std::size_t> inputs_;  // the bytes of each unfinished message
+  std::size_t input_bytes_ = 0;                          // their sum
+  std::size_t role_bytes_ = 0;
+  Connection* turn_ = nullptr;
 };
 
 }  // namespace paxledger::zeromq

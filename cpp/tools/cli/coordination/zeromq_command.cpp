@@ -2,10 +2,15 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <csignal>
+#include <cstdlib>
+
 #include "base/logging/log.hpp"
 #include "cmdline/terminal/cluster_options.hpp"
 #include "cmdline/terminal/end_signals.hpp"
 #include "cmdline/terminal/local_users_option.hpp"
+#include "core/ledger/sha256.hpp"
 #include "network/config/quantities.hpp"
 #include "network/net/polling/descriptors.hpp"
 #include "operations/local_cluster/companions/zeromq_user.hpp"
@@ -19,6 +24,8 @@ struct ZeromqArguments {
   config::ZeromqEntryText entry;
   std::string http;
   std::string token_file;
+  std::string journal;
+  std::string journal_size;
   std::vector<std::string> local_users;
   Duration worker_timeout{};  // for entries that name none; 0 for no limit
   std::int32_t parent = 0;
@@ -43,13 +50,13 @@ Result<zeromq::FrontOptions> front_of_file(const CommonOptions& options,
   RETURN_IF_ERROR(check_is_file(options));
   ASSIGN_OR_RETURN(configuration, terminal::read_configuration(options));
   zeromq::FrontOptions front{.entries = config::zeromq_entries_here(configuration),
-                             .lock_folder = configuration.data_dir};
-  if (front.entries.empty()) {
-    return Error{ErrorCode::configuration,
-                 configuration.file.string() +
-                     " has no `zeromq` entry for this machine; add one, or name a topic, as in "
-                     "`paxledger zeromq scans --bind tcp://127.0.0.1:5577`"};
-  }
+                             .lock_folder = configuration.data_dir,
+                             .journal = {.dir = configuration.zeromq.journal_dir,
+                                         .bytes_max = configuration.zeromq.journal_bytes,
+                                         .reserve = configuration.service.disk_reserve}};
+  // The credentials of a user have no data folder of their own.
+  if (front.journal.dir.empty() && configuration.secret_key.empty())
+    front.journal.dir = configuration.data_dir / "zeromq-journal";
   ASSIGN_OR_RETURN(monitor, zeromq::MonitorOptions::of_cluster(configuration));
   front.monitor = monitor;
   if (!arguments.http.empty()) {
@@ -60,13 +67,31 @@ Result<zeromq::FrontOptions> front_of_file(const CommonOptions& options,
   return front;
 }
 
-Result<ExitCode> run_zeromq(const CommonOptions& options, const ZeromqArguments& arguments) {
-  if (arguments.parent != 0) {
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (::getppid() != arguments.parent) return ExitCode::ok;  // The parent has already ended.
+// A front stores every journal in its folder, so fronts share one only if they have the same
+// cluster and rights. The name of the cluster would not do, because a restore changes it.
+Result<std::filesystem::path> journal_in_state_home(const CommonOptions& options,
+                                                    const terminal::NamedCluster& cluster,
+                                                    const std::string& topic) {
+  const auto variable = [](const char* name) {
+    const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe)
+    return std::filesystem::path(value != nullptr ? value : "");
+  };
+  std::filesystem::path home = variable("XDG_STATE_HOME");
+  if (!home.is_absolute()) home = variable("HOME") / ".local/state";
+  if (!home.is_absolute()) {
+    return Error{ErrorCode::configuration,
+                 "the front needs a folder for its journal, and HOME is not set; name one with "
+                 "--journal"};
   }
-  EndSignals signals;
-  RETURN_IF_ERROR(net::raise_descriptor_limit());
+  const bool has_file = cluster.configuration && !terminal::is_piped(options);
+  const std::string source = has_file ? cluster.configuration->file.string()
+                                      : std::ranges::min(cluster.options.endpoints);
+  const std::string name = to_hex(ledger::sha256({source, "#", topic}).view().substr(0, 8));
+  return home / "paxledger" / ("zeromq-journal-" + name);
+}
+
+Result<zeromq::FrontOptions> read_front(const CommonOptions& options,
+                                        const ZeromqArguments& arguments) {
   const bool has_own_entry = arguments.entry.topic.has_value();
   ASSIGN_OR_RETURN(front,
                    has_own_entry ? front_of_options(arguments) : front_of_file(options, arguments));
@@ -79,15 +104,56 @@ Result<ExitCode> run_zeromq(const CommonOptions& options, const ZeromqArguments&
                        options, has_own_entry ? terminal::read_configuration : read_as_front_user));
   ASSIGN_OR_RETURN(users, terminal::chosen_local_users(arguments.local_users, cluster.local_users));
   front.local_users = std::move(users);
-  const auto client = client::Client::connect(std::move(cluster.options));
-  if (!client) return Error{ErrorCode::configuration, client.error().message};
+  front.cluster = cluster.options;
+
+  if (!arguments.journal.empty()) front.journal.dir = std::filesystem::absolute(arguments.journal);
+  if (front.journal.dir.empty()) {
+    ASSIGN_OR_RETURN(dir, journal_in_state_home(options, cluster, arguments.entry.topic.value_or("")));
+    front.journal.dir = std::move(dir);
+  }
+  if (!arguments.journal_size.empty()) {
+    ASSIGN_OR_RETURN(bytes, config::parse_size(arguments.journal_size));
+    front.journal.bytes_max = bytes;
+  }
+  return front;
+}
+
+Result<ExitCode> run_zeromq(const CommonOptions& options, const ZeromqArguments& arguments) {
+  EndSignals ends;
+  std::signal(SIGHUP, SIG_DFL);  // A reload must also work under nohup.
+  EndSignals reloads({SIGHUP});
+  if (arguments.parent != 0) {
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (::getppid() != arguments.parent) return ExitCode::ok;  // The parent has already ended.
+  }
+  RETURN_IF_ERROR(net::raise_descriptor_limit());
+  ASSIGN_OR_RETURN(front, read_front(options, arguments));
+  if (front.entries.empty() && zeromq::JournalFolder::list(front.journal.dir).empty()) {
+    return Error{ErrorCode::configuration,
+                 (options.file.empty() ? "cluster.yaml" : options.file) +
+                     " has no `zeromq` entry for this machine; add one, or name a topic, as in "
+                     "`paxledger zeromq scans --bind tcp://127.0.0.1:5577`"};
+  }
+  const auto read_again = [&]() -> Result<zeromq::FrontOptions> {
+    if (!terminal::is_piped(options)) return read_front(options, arguments);
+    return Error{ErrorCode::configuration, "they came from a pipe, which cannot be read again"};
+  };
+  const auto next_order = [&] {
+    if (ends.arrived() != 0) return zeromq::Order::stop;
+    return reloads.take() != 0 ? zeromq::Order::reload : zeromq::Order::none;
+  };
 
   logging::start("paxledger", "%Y-%m-%dT%H:%M:%S.%e%z zeromq: %v", "info");
-  const Result<void> served =
-      zeromq::serve(front, **client, [&signals] { return signals.arrived() != 0; });
+  const Result<void> served = zeromq::serve(std::move(front), read_again, next_order);
   logging::flush();
   if (!served) return served.error();
   return ExitCode::ok;
+}
+
+std::string problem_of_journal_size(std::string_view text) {
+  const Result<std::uint64_t> bytes = config::parse_size(text);
+  if (!bytes) return bytes.error().message;
+  return *bytes >= std::uint64_t{1} << 20 ? "" : "the journal needs at least 1MiB";
 }
 
 std::string problem_of_since(std::string_view text) {
@@ -130,6 +196,12 @@ void add_zeromq_command(CommandLine& line) {
   add_entry_options(command, arguments->entry);
   command.option("--worker-timeout", arguments->worker_timeout,
                  "Disconnect a worker that has not replied within this time");
+  command.option("--journal", arguments->journal, "Keep messages that wait for the cluster here")
+      .path()
+      .shown_as("DIR");
+  command.option("--journal-size", arguments->journal_size, "The bound of that journal")
+      .shown_as("SIZE")
+      .check(problem_of_journal_size);
   terminal::add_local_users_option(command, arguments->local_users);
   command.option("--http", arguments->http, "Serve /status and /metrics here")
       .shown_as("HOST:PORT");
