@@ -42,7 +42,8 @@ Entry::Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed,
       settings_(std::move(settings)),
       hooks_(std::move(hooks)),
       tally_(services.loop, settings_),
-      publisher_({services, tally_, settings_}, {.resume = [this] { resume_senders(); }, .lose_requests = [this] { close_requesters(); }}),
+      publisher_({services, tally_, settings_}, {.resume = [this] { resume_senders(); },
+                                                 .lose_requests = [this] { close_requesters(); }}),
       subscriptions_({services, tally_, settings_}, feed),
       pull_workers_({services, tally_, settings_}),
       requests_({services, tally_, settings_}, publisher_) {}
@@ -77,7 +78,8 @@ void Entry::readmit(const config::ZeromqEntry& settings, Admission admission) {
   for (const auto& [id, connection] : connections_) {
     if (connection->is_open() && !connection->is_admitted_by(admission_.keys.get()))
       connection->refuse(PeerRefusal::wrong_key, "the new settings do not admit its key");
-    if (connection->is_open() && connection->role() != nullptr) std::ignore = admit_user(*connection);
+    if (connection->is_open() && connection->role() != nullptr)
+      std::ignore = admit_user(*connection);
   }
 }
 
@@ -101,9 +103,9 @@ void Entry::add_connection(os::Descriptor socket) {
     connections_.erase(id);
   };
   const auto make = [this](Connection& connection) { return make_role(connection); };
-  connections_.emplace(id,
-                       std::make_unique<Connection>(services_.loop, tally_, services_.large_inputs,
-                                                    std::move(socket), make, closed, admission_.keys));
+  connections_.emplace(
+      id, std::make_unique<Connection>(services_.loop, tally_, services_.large_inputs,
+                                       std::move(socket), make, closed, admission_.keys));
 }
 
 std::string Entry::misfit_of(SocketType type) const {
@@ -209,7 +211,10 @@ void Entry::note_pause() {
 // --- stopping -----------------------------------------------------------------------------------
 
 void Entry::drain(Side side) {
-  if (side == Side::senders) address_lock_.begin_handover();
+  if (side == Side::senders) {
+    address_lock_.begin_handover();
+    publisher_.begin_stop();
+  }
   if (listener_) listener_->close();
   if (dialer_) dialer_->stop();
   for (const auto& [id, connection] : connections_) {

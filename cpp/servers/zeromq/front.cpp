@@ -82,7 +82,8 @@ Front::Front(net::Loop& loop, client::Client& client, ReplaceableDriver& driver,
              JournalRoot& journals)
     : driver_(driver),
       services_{.loop = loop, .client = client, .journals = journals},
-      watch_(client, callbacks_.posted([this](const ClusterNews& news) { on_cluster_heard(news); })) {}
+      watch_(client,
+             callbacks_.posted([this](const ClusterNews& news) { on_cluster_heard(news); })) {}
 
 // --- settings -----------------------------------------------------------------------------------
 
@@ -156,13 +157,15 @@ Result<void> Front::watch_cluster(const FrontOptions& options) {
   RETURN_IF_ERROR(driver_.use(options.cluster));
   watch_round_ = watch_.watch(options.entries);
   news_.reset();
-  run_until(services_.loop, [this] { return news_.has_value(); }, services_.loop.now() + 3s);
+  run_until(
+      services_.loop, [this] { return news_.has_value(); }, services_.loop.now() + 3s);
   if (news_ && news_->error && !may_pass(*news_->error)) return *news_->error;
   return {};
 }
 
 Front::Entries::iterator Front::entry_for(const config::ZeromqEntry& settings) {
-  return std::ranges::find_if(entries_, [&](const auto& entry) { return entry->can_serve(settings); });
+  return std::ranges::find_if(entries_,
+                              [&](const auto& entry) { return entry->can_serve(settings); });
 }
 
 // The result has null where an entry stays. The loop does not turn, so none has a connection yet.
@@ -188,7 +191,8 @@ Result<void> Front::open_monitor(const Setup& setup, const Entries& fresh) {
   const FrontOptions& options = setup.options;
   const bool has_same_users = options.local_users.words() == options_.local_users.words();
   if (monitor_ && options.monitor == options_.monitor && has_same_users) return {};
-  ASSIGN_OR_RETURN(monitor, Monitor::open(options.monitor, report_of(monitor_ ? entries_ : fresh), setup.guard, monitor_.get()));
+  ASSIGN_OR_RETURN(monitor, Monitor::open(options.monitor, report_of(monitor_ ? entries_ : fresh),
+                                          setup.guard, monitor_.get()));
   if (options.monitor.http) monitor->show_subscribers(services_.client);
   monitor_ = std::move(monitor);
   return {};
@@ -291,13 +295,15 @@ Result<void> Front::stop() {
   tick_timer_.cancel();
   callbacks_.drop_all();
   adopted_.close();
-  const auto is_done = [this] { return !services_.journals.is_closing() && services_.errands.empty(); };
+  const auto is_done = [this] {
+    return !services_.journals.is_closing() && services_.errands.empty();
+  };
   run_until(services_.loop, is_done, services_.loop.now() + 1s);
 
   if (waiting == 0) logging::info("stopped with all messages stored");
   if (waiting > unwritten) {
-    logging::info("stopped with {} messages in {}, which the next front stores", waiting - unwritten,
-                  services_.journals.options().dir.string());
+    logging::info("stopped with {} messages in {}, which the next front stores",
+                  waiting - unwritten, services_.journals.options().dir.string());
   }
   if (unwritten + unwritten_ == 0) return {};
   return Error{ErrorCode::timeout, "lost " + std::to_string(unwritten + unwritten_) +
@@ -319,7 +325,8 @@ Result<void> serve(FrontOptions options, const std::function<Result<FrontOptions
 
   Result<void> served = front.open(setup);
   if (served) {
-    for (Order order = Order::none; order != Order::stop && front.has_work(); order = next_order()) {
+    for (Order order = Order::none; order != Order::stop && front.has_work();
+         order = next_order()) {
       if (order == Order::reload) front.reload(read_options);
       const Instant ask_at = loop.now() + kTickInterval / 2;
       while (loop.now() < ask_at) loop.turn(kTickInterval);

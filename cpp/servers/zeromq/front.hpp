@@ -10,9 +10,8 @@
 //   logic/          decisions and buffers, without sockets or a client
 //   journal/        the messages that wait for the cluster, on the front's disk
 //   sockets/        connections, and how they come about
-//   senders/, requests/, subscribers/, workers/    a Role for each socket type, and what those share
-//   report/         what the front tells about itself
-//   monitor/        serves that report
+//   senders/, requests/, subscribers/, workers/    a Role for each socket type, and what those
+//   share report/         what the front tells about itself monitor/        serves that report
 //
 // An Entry (entry.hpp) has the connections of one address, and picks their roles.
 // docs/reference/zeromq.md states the promises and the limits.

@@ -21,7 +21,7 @@ struct Services {
   JournalRoot& journals;
   BacklogSum journal_room;  // the unconfirmed messages, on the disk
   BacklogSum window_room{.limit = std::uint64_t{32} << 20};  // the first of them, in memory
-  std::vector<const Journal*> adopted_journals;  // the oldest first
+  std::vector<const Journal*> adopted_journals;              // the oldest first
   LargeInputs large_inputs;
   Timeline timeline;
   Errands errands;

@@ -11,7 +11,8 @@ void stop_side(net::Loop& loop, std::span<const std::unique_ptr<Entry>> entries,
                Instant shut_at, Instant give_up_at) {
   const auto is_done = [&] {
     for (const auto& entry : entries) entry->hand_over_if_done();
-    return std::ranges::none_of(entries, [side](const auto& entry) { return entry->is_busy(side); });
+    return std::ranges::none_of(entries,
+                                [side](const auto& entry) { return entry->is_busy(side); });
   };
   for (const auto& entry : entries) entry->drain(side);
   run_until(loop, is_done, shut_at);
@@ -33,7 +34,8 @@ void stop_entries(net::Loop& loop, std::span<const std::unique_ptr<Entry>> entri
   stop_side(loop, entries, Side::senders, began + 4s, began + 5s);
   for (const auto& entry : entries) entry->reset_senders();
   // The subscribers get the last messages that were stored.
-  run_until(loop, [] { return false; }, loop.now() + 20ms);
+  run_until(
+      loop, [] { return false; }, loop.now() + 20ms);
   stop_side(loop, entries, Side::readers, loop.now() + 1500ms, began + 7s);
   for (const auto& entry : entries) entry->finish();
 }

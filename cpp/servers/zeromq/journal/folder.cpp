@@ -130,7 +130,8 @@ Result<std::optional<JournalRemains>> JournalRemains::take(const fs::path& path)
     return std::optional<JournalRemains>();
   }
   if (!bytes) return bytes.error();
-  if (!entry) return Error{ErrorCode::io, "cannot use " + file.string() + ": " + entry.error().message};
+  if (!entry)
+    return Error{ErrorCode::io, "cannot use " + file.string() + ": " + entry.error().message};
   remains.entry = *entry;
   if (!remains.segments.empty()) RETURN_IF_ERROR(find_end(remains));
   return std::optional(std::move(remains));

@@ -38,7 +38,8 @@ struct JournalFolder {
 struct JournalRemains {
   // Locks the folder, and cuts off a torn write at its end. Returns nothing if the folder has an
   // owner, or if it had no segment and is now removed. Errors: io; the folder then stays as it is.
-  [[nodiscard]] static Result<std::optional<JournalRemains>> take(const std::filesystem::path& path);
+  [[nodiscard]] static Result<std::optional<JournalRemains>> take(
+      const std::filesystem::path& path);
 
   JournalFolder folder;
   JournalEntry entry;

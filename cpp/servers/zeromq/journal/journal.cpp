@@ -27,7 +27,8 @@ constexpr int kIdleTicksMax = 10;
 bool write_both(int file, std::string_view head, std::string_view values) {
   const std::array<iovec, 2> parts{{{const_cast<char*>(head.data()), head.size()},
                                     {const_cast<char*>(values.data()), values.size()}}};
-  const auto written = static_cast<std::size_t>(std::max<ssize_t>(::writev(file, parts.data(), 2), 0));
+  const auto written =
+      static_cast<std::size_t>(std::max<ssize_t>(::writev(file, parts.data(), 2), 0));
   const std::size_t of_head = std::min(written, head.size());
   return os::write_fully(file, head.substr(of_head)) &&
          os::write_fully(file, values.substr(written - of_head));
@@ -136,7 +137,8 @@ Result<std::optional<Journal::Record>> Journal::read_in_segment() {
     advance(left);
     return std::optional<Record>();
   }
-  ASSIGN_OR_RETURN(start, read_bytes(read_offset_, std::min<std::uint64_t>(RecordHead::kBytes, left)));
+  ASSIGN_OR_RETURN(start,
+                   read_bytes(read_offset_, std::min<std::uint64_t>(RecordHead::kBytes, left)));
   const std::optional<RecordHead> head = RecordHead::parse(start.view(), entry_.id);
   if (head && head->size <= left - RecordHead::kBytes && head->end() <= written_) {
     ASSIGN_OR_RETURN(values, read_bytes(read_offset_ + RecordHead::kBytes, head->size));
@@ -199,9 +201,11 @@ void Journal::remove_first_segment() {
 void Journal::tick() {
   write();
   if (std::max(confirmed_, synced_) < written_at_tick_ && !root_->is_syncing(entry_.id)) sync();
-  const bool is_idle = std::exchange(written_at_tick_, written_) == written_ && confirmed_ == written_;
+  const bool is_idle =
+      std::exchange(written_at_tick_, written_) == written_ && confirmed_ == written_;
   idle_ticks_ = is_idle ? std::min(idle_ticks_ + 1, kIdleTicksMax) : 0;
-  // An empty segment stays, because the next one would get the name of a file that is being deleted.
+  // An empty segment stays, because the next one would get the name of a file that is being
+  // deleted.
   if (idle_ticks_ < kIdleTicksMax || segments_.empty() || segments_.back().size == 0) return;
   write_file_.reset();
   unwritten_.shrink_to_fit();

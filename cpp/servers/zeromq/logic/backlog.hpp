@@ -29,7 +29,8 @@ class Backlog {
   void set(std::uint64_t bytes) {
     sum_->bytes = sum_->bytes - bytes_ + bytes;
     bytes_ = bytes;
-    const std::uint64_t share = std::max(kBytesMin, sum_->limit - std::min(sum_->limit, sum_->bytes));
+    const std::uint64_t share =
+        std::max(kBytesMin, sum_->limit - std::min(sum_->limit, sum_->bytes));
     is_full_ = bytes >= (is_full_ ? share - std::min(share / 4, 8 * kBytesMin) : share);
   }
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }

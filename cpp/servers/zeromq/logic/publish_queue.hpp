@@ -126,11 +126,11 @@ class PublishQueue {
   std::size_t bytes_ = 0;
   std::uint64_t confirmed_ = 0;  // messages
   std::uint64_t end_ = 0;
-  std::uint64_t counted_ = 0;    // the counter as it was last seen, but at most `confirmed_`
-  std::size_t sent_ = 0;         // the first batches, which were sent in this round
+  std::uint64_t counted_ = 0;  // the counter as it was last seen, but at most `confirmed_`
+  std::size_t sent_ = 0;       // the first batches, which were sent in this round
   std::size_t under_way_ = 0;
-  bool must_resend_ = false;      // A new round begins when no command is under way.
-  bool is_retrying_ = false;      // One batch is sent at a time, until one is confirmed.
+  bool must_resend_ = false;  // A new round begins when no command is under way.
+  bool is_retrying_ = false;  // One batch is sent at a time, until one is confirmed.
 };
 
 }  // namespace paxledger::zeromq

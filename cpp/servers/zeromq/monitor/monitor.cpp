@@ -196,7 +196,8 @@ Result<MonitorOptions> MonitorOptions::of_options(const std::string& http,
 }
 
 Result<std::unique_ptr<Monitor>> Monitor::open(const MonitorOptions& options, Report first,
-                                               std::shared_ptr<net::LocalGuard> guard, const Monitor* previous) {
+                                               std::shared_ptr<net::LocalGuard> guard,
+                                               const Monitor* previous) {
   invariant(!options.http || !options.token.empty() || guard, "pages have a token or a guard");
   auto server = std::make_unique<Server>(options, std::move(guard));
   if (previous != nullptr) server->continue_times_of(*previous->server_);

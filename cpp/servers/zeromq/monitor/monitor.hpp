@@ -56,9 +56,10 @@ class Monitor {
   // are open. `guard` protects the pages at `options.http` if they have no token. It takes the
   // place of `previous`, if that is set, and continues its times.
   // Errors: io; the message names the address.
-  [[nodiscard]] static Result<std::unique_ptr<Monitor>> open(
-      const MonitorOptions& options, Report first, std::shared_ptr<net::LocalGuard> guard,
-      const Monitor* previous = nullptr);
+  [[nodiscard]] static Result<std::unique_ptr<Monitor>> open(const MonitorOptions& options,
+                                                             Report first,
+                                                             std::shared_ptr<net::LocalGuard> guard,
+                                                             const Monitor* previous = nullptr);
   ~Monitor();
   Monitor(const Monitor&) = delete;
   Monitor& operator=(const Monitor&) = delete;

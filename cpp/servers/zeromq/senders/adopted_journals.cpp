@@ -27,8 +27,8 @@ EntryReport& add_or_append(std::vector<EntryReport>& entries, const EntryReport&
 
 AdoptedJournals::Adopted::Adopted(Services& services, JournalRemains remains)
     : tally(services.loop, EntryReport{.address = remains.entry.address,
-                            .topic = remains.entry.topic,
-                            .state = EntryState::removed}),
+                                       .topic = remains.entry.topic,
+                                       .state = EntryState::removed}),
       forwarder(services, tally, std::move(remains)),
       backlog(services.journal_room) {}
 

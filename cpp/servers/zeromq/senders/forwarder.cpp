@@ -227,11 +227,13 @@ void Forwarder::close() {
   hold_check_.cancel();
   const std::string key = queue_.counter_key();
   // No batch of the journal expects this count, however late it comes.
-  const std::string value = PublishQueue::counter_value(kv::kNumberMax);
-  const std::string expiry =
-      kv::TransactionWriter()
-          .then({.kind = kv::Step::Kind::put, .keys = {key}, .value = value, .ttl_ms = kCounterAfterlifeMs})
-          .encode();
+  const std::string value = PublishQueue::counter_value(kv::kNumberMax.value());
+  const std::string expiry = kv::TransactionWriter()
+                                 .then({.kind = kv::Step::Kind::put,
+                                        .keys = {key},
+                                        .value = value,
+                                        .ttl_ms = kCounterAfterlifeMs})
+                                 .encode();
   journal_.close([expiry, &client = services_.client, errands = services_.errands] {
     client.commit(expiry, {}, errands.begin());
   });

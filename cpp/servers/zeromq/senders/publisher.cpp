@@ -5,6 +5,7 @@ namespace {
 
 // This keeps all batches of a PublishQueue under way, and one more ready.
 constexpr std::uint64_t kAheadBytes = std::uint64_t{6} << 20;
+constexpr std::uint64_t kStopBytes = std::uint64_t{32} << 20;
 // An election takes less.
 constexpr Duration kOutageAfter = std::chrono::seconds(1);
 
@@ -13,10 +14,12 @@ constexpr Duration kOutageAfter = std::chrono::seconds(1);
 Publisher::Publisher(const EntryParts& parts, Hooks hooks)
     : services_(parts.services),
       resume_(std::move(hooks.resume)),
-      forwarder_(services_, parts.tally,
-                 Journal(services_.journals, JournalEntry{services_.client.host().random(), parts.settings.topic,
-                                              parts.settings.address.text()}),
-                 {.confirmed = [this] { review(); }, .lose_requests = std::move(hooks.lose_requests)}),
+      forwarder_(
+          services_, parts.tally,
+          Journal(services_.journals,
+                  JournalEntry{services_.client.host().random(), parts.settings.topic,
+                               parts.settings.address.text()}),
+          {.confirmed = [this] { review(); }, .lose_requests = std::move(hooks.lose_requests)}),
       ahead_bytes_(kAheadBytes) {}
 
 void Publisher::add(std::string_view value, PublishQueue::Stored stored) {
@@ -35,13 +38,18 @@ void Publisher::tick() {
   review();
 }
 
+void Publisher::begin_stop() {
+  bytes_at_stop_ = backlog_.bytes() + kStopBytes;
+  resume_();
+}
+
 void Publisher::finish() {
   callbacks_.drop_all();
   forwarder_.close();
 }
 
-// After an outage, PUSH sockets get half of what the cluster stores. So the backlog shrinks, and they
-// need not wait until it is gone.
+// After an outage, PUSH sockets get half of what the cluster stores. So the backlog shrinks, and
+// they need not wait until it is gone.
 void Publisher::review() {
   const std::uint64_t before = backlog_.bytes();
   backlog_.set(forwarder_.bytes());

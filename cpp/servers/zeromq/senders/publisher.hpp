@@ -26,11 +26,14 @@ class Publisher {
     add(value, std::move(stored));
   }
   void tick();
+  // Makes room for what waits in the sockets, also in a full journal.
+  void begin_stop();
   // Closes the journal. No message may follow.
   void finish();
 
   [[nodiscard]] bool is_full() const {
-    return backlog_.is_full() || !forwarder_.journal().problem().empty();
+    return (backlog_.is_full() && backlog_.bytes() >= bytes_at_stop_) ||
+           !forwarder_.journal().problem().empty();
   }
   [[nodiscard]] const Publisher& backlog() const { return *this; }
   // Returns whether a sender that loses nothing by waiting should wait.
@@ -48,7 +51,8 @@ class Publisher {
   Backlog backlog_{services_.journal_room};
   Callbacks callbacks_{services_.loop};
 
-  std::uint64_t ahead_bytes_;  // With this backlog, PUSH sockets wait.
+  std::uint64_t ahead_bytes_;        // With this backlog, PUSH sockets wait.
+  std::uint64_t bytes_at_stop_ = 0;  // the backlog that a stop allows
   bool was_ahead_ = false;
   bool is_write_due_ = false;
 };

@@ -21,16 +21,20 @@ void LargeInputs::update(Connection& connection) {
 
 void LargeInputs::set(Connection& connection, std::size_t bytes) {
   if (bytes == 0 && inputs_.empty()) return;
+  const bool was_short = shared_bytes() >= kSharedBytes;
   const std::size_t before = std::exchange(inputs_[&connection], bytes);
   if (bytes == 0) inputs_.erase(&connection);
-  const bool was_short = input_bytes_ >= kSharedBytes;
   input_bytes_ = input_bytes_ - before + bytes;
 
-  const bool has_had_turn = turn_ == &connection && bytes < before;
+  const bool has_had_turn = turn_ == &connection && (bytes < before || bytes == 0);
   if (has_had_turn) turn_ = nullptr;
   if (input_bytes_ >= kSharedBytes && turn_ == nullptr) pass_turn();
-  if (!was_short || input_bytes_ >= kSharedBytes) return;
+  if (!was_short || shared_bytes() >= kSharedBytes) return;
   for (const auto& [other, held] : inputs_) other->resume();
+}
+
+std::size_t LargeInputs::shared_bytes() const {
+  return input_bytes_ - (turn_ != nullptr ? inputs_.at(turn_) : 0);
 }
 
 void LargeInputs::pass_turn() {
@@ -64,7 +68,7 @@ bool LargeInputs::may_read(const Connection& connection) const {
   const Role* const role = connection.role();
   if (role_bytes_ >= kSharedBytes && role != nullptr && role->held_bytes() > kLargeBytes)
     return false;
-  if (input_bytes_ < kSharedBytes || &connection == turn_) return true;
+  if (shared_bytes() < kSharedBytes || &connection == turn_) return true;
   if (connection.input_bytes() > kLargeBytes) return false;
   return input_bytes_ < kBytesMax || only_reads(connection.peer().type);
 }

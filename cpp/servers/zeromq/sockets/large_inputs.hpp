@@ -1,9 +1,9 @@
 // Lets connections take turns with unfinished messages, so that those fit into the front's memory.
 //
-// A message takes memory from its first byte to its last. While all have less than kSharedBytes,
-// every connection reads. Beyond that, only the one whose turn it is continues a large message, and
-// the others wait as behind a full socket. Beyond kBytesMax, all other senders wait too. The turn
-// goes to the connection that is furthest, unless that has stalled.
+// A message takes memory from its first byte to its last. The connection that is furthest, and has
+// not stalled, has the turn, and always reads. While the others hold less than kSharedBytes, they
+// read too. Beyond that, those with a large message wait as behind a full socket, and beyond
+// kBytesMax all senders do.
 //
 // No message is dropped to free memory. But beyond kBytesMax, a program that has had its turn and
 // sends nothing loses its connection, or such programs could stop the front for good.
@@ -32,6 +32,8 @@ class LargeInputs {
  private:
   void set(Connection& connection, std::size_t bytes);
   void pass_turn();
+  // Returns the bytes of the connections that do not have the turn.
+  [[nodiscard]] std::size_t shared_bytes() const;
 
   std::unordered_map<Connection*, std::size_t> inputs_;  // the bytes of each unfinished message
   std::size_t input_bytes_ = 0;                          // their sum

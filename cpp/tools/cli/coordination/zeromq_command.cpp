@@ -84,8 +84,8 @@ Result<std::filesystem::path> journal_in_state_home(const CommonOptions& options
                  "--journal"};
   }
   const bool has_file = cluster.configuration && !terminal::is_piped(options);
-  const std::string source = has_file ? cluster.configuration->file.string()
-                                      : std::ranges::min(cluster.options.endpoints);
+  const std::string source =
+      has_file ? cluster.configuration->file.string() : std::ranges::min(cluster.options.endpoints);
   const std::string name = to_hex(ledger::sha256({source, "#", topic}).view().substr(0, 8));
   return home / "paxledger" / ("zeromq-journal-" + name);
 }
@@ -108,7 +108,8 @@ Result<zeromq::FrontOptions> read_front(const CommonOptions& options,
 
   if (!arguments.journal.empty()) front.journal.dir = std::filesystem::absolute(arguments.journal);
   if (front.journal.dir.empty()) {
-    ASSIGN_OR_RETURN(dir, journal_in_state_home(options, cluster, arguments.entry.topic.value_or("")));
+    ASSIGN_OR_RETURN(dir,
+                     journal_in_state_home(options, cluster, arguments.entry.topic.value_or("")));
     front.journal.dir = std::move(dir);
   }
   if (!arguments.journal_size.empty()) {
