@@ -4,6 +4,7 @@
 
 #include "base/try.hpp"
 #include "client/bus/history_start.hpp"
+#include "client/bus/reply_keys.hpp"
 #include "client/bus/topics.hpp"
 #include "client/coordination/lost_history.hpp"
 #include "network/wire/unpack.hpp"
@@ -32,11 +33,12 @@ std::string progress_of(const RequestState& state) {
 
 }  // namespace
 
-Replies::Replies(Client& client, std::string_view topic, std::string_view group)
+Replies::Replies(Client& client, std::string_view topic, std::string_view group, Large large)
     : background_(client.background()),
       topic_(topic),
       group_(group),
-      key_prefix_(reply_prefix_of(topic)) {}
+      key_prefix_(reply_prefix_of(topic)),
+      large_(large) {}
 
 // --- waits --------------------------------------------------------------------------------------
 
@@ -79,8 +81,10 @@ Replies::Ticket Replies::request(std::string_view value, std::optional<Duration>
 
 void Replies::cancel(Ticket ticket) {
   const auto held = background_->lock();
-  end(ticket,
-      answer_with_error({ErrorCode::shutting_down, "the wait was cancelled", Reason::closed}));
+  const Answer cancelled =
+      answer_with_error({ErrorCode::shutting_down, "the wait was cancelled", Reason::closed});
+  if (const auto reading = reading_.extract(ticket)) reading.mapped()(cancelled);
+  end(ticket, cancelled);
 }
 
 void Replies::begin(Ticket ticket, Revision request) {
@@ -115,7 +119,31 @@ void Replies::end(Ticket ticket, Answer answer) {
     poll_.reset();
     progress_.clear();
   }
-  wait.mapped().done(std::move(answer));
+  const bool has_parts = large_ == Large::whole && answer.kind == Answer::Kind::replied &&
+                         is_large_reply(answer.request, answer.value.view());
+  if (!has_parts) return wait.mapped().done(std::move(answer));
+  reading_.emplace(ticket, std::move(wait.mapped().done));
+  read_large(ticket, std::move(answer), wait.mapped().until.value_or(kNever));
+}
+
+// The reply exists, so the timeout ends the wait only if the cluster does not answer.
+Detached Replies::read_large(Ticket ticket, Answer answer, Clock::time_point until) {
+  const auto self = shared_from_this();
+  const StoredReply stored{.request = answer.request, .revision = answer.stored_at};
+  const CallOptions call = call_;
+  Result<SharedBytes> whole = co_await read_reply(calls_, topic_, stored, call);
+  while (!whole && is_retryable(whole.error().code) && background_->client() != nullptr &&
+         background_->now() < until && reading_.contains(ticket)) {
+    co_await calls_.sleep(kRepliesRetryPause);
+    whole = co_await read_reply(calls_, topic_, stored, call);
+  }
+  answer.value = whole ? *whole : SharedBytes();
+  if (!whole) {
+    const bool is_late = whole.error().code == ErrorCode::timeout;
+    answer.kind = is_late ? Answer::Kind::timed_out : Answer::Kind::error;
+    answer.outcome = Outcome::of(whole.error());
+  }
+  if (const auto reading = reading_.extract(ticket)) reading.mapped()(std::move(answer));
 }
 
 // Ends the waits that the watch has not taken beyond this revision.
@@ -216,7 +244,9 @@ Result<void> Replies::accept(const kv::ChangePage& page) {
          each != by_request_.end() && each->first == request; ++each) {
       if (waits_.at(each->second).first_poll == 0) continue;
       const SharedBytes value = SharedBytes::copy_of(change.entry.value);
-      ended.emplace_back(each->second, Answer{.value = value, .is_taken = true});
+      ended.emplace_back(
+          each->second,
+          Answer{.value = value, .is_taken = true, .stored_at = change.entry.revision});
     }
   }
   const Revision through = std::max(poll_->after, kv::number_before(page.next.revision));

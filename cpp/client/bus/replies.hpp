@@ -3,7 +3,8 @@
 // A request is an ordinary message. Its worker puts the key `NAME#reply/N` in the transaction that
 // acknowledges it (Message::reply()), and deletes that key soon. The history keeps the put, so a
 // watch after N finds the reply at any later time. One such watch serves all waits. If several
-// groups reply, the first reply counts.
+// groups reply, the first reply counts. A large reply has parts, which are read last
+// (reply_keys.hpp).
 //
 // A request may also end without a reply: as a dead letter, or by a purge. A watch of that would
 // bring all traffic of the topic. So a wait that lasts reads the state of its request instead,
@@ -41,6 +42,7 @@ struct Answer {
   // Unless it is `replied`, this has a code and a sentence with all of the above. The code of
   // `failed` is compare_failed, that of `dropped` not_found, and that of `timed_out` timeout.
   Outcome outcome;
+  Revision stored_at;  // the revision that has put the reply
 };
 
 // Thread-safe. No call blocks, and callbacks run under the lock of the Background, exactly once. It
@@ -54,10 +56,13 @@ class Replies : public std::enable_shared_from_this<Replies> {
  public:
   using Ticket = std::uint64_t;
   using Callback = std::function<void(Answer)>;
+  // What a wait gives for a large reply. A caller that must bound its memory reads the parts later.
+  enum class Large : std::uint8_t { whole, manifest };
 
   // Make it with std::make_shared. With a group, only that group's dead letter or acknowledgement
   // ends a wait. Without one, a wait ends when no group can reply any more.
-  Replies(Client& client, std::string_view topic, std::string_view group = {});
+  Replies(Client& client, std::string_view topic, std::string_view group = {},
+          Large large = Large::whole);
 
   // Waits for the reply to the message with this number. It outlasts outages. After the timeout,
   // the cluster has another second to tell what became of the request.
@@ -96,6 +101,7 @@ class Replies : public std::enable_shared_from_this<Replies> {
   Ticket add(std::optional<Duration> timeout, Callback done);
   void begin(Ticket ticket, Revision request);
   void end(Ticket ticket, Answer answer);
+  Detached read_large(Ticket ticket, Answer answer, Clock::time_point until);
   void end_through(Revision revision, const Error& error);
   [[nodiscard]] Revision seen_through(const Wait& wait) const;
   void uncover_all();
@@ -117,10 +123,12 @@ class Replies : public std::enable_shared_from_this<Replies> {
   const std::string topic_;
   const std::string group_;
   const std::string key_prefix_;
+  const Large large_;
 
   CallOptions call_ = CallOptions().tied();
   Ticket last_ticket_ = 0;
   std::map<Ticket, Wait> waits_;
+  std::map<Ticket, Callback> reading_;  // former waits, whose large replies are being read
   // These have only waits that have their number.
   std::set<std::pair<Revision, Ticket>> by_request_;
   std::set<std::pair<Clock::time_point, Ticket>> by_deadline_;

@@ -1,6 +1,8 @@
 // What all parts of one front share. It outlives them.
 #pragma once
 
+#include <set>
+
 #include "client/transport/client.hpp"
 #include "servers/zeromq/callbacks.hpp"
 #include "servers/zeromq/logic/backlog.hpp"
@@ -26,6 +28,8 @@ struct Services {
   Timeline timeline;
   Errands errands;
   Instant heard_at;  // when the cluster last showed that it has a majority
+  // The topic of each entry with `side: workers`.
+  std::multiset<std::string> worker_topics;
 };
 
 }  // namespace paxledger::zeromq

@@ -1,121 +1,102 @@
 #include "servers/zeromq/requests/requester.hpp"
 
-#include <array>
-
-#include "core/recipes/frames.hpp"
-#include "servers/zeromq/logic/envelope.hpp"
-#include "servers/zeromq/senders/sender.hpp"
-
 namespace paxledger::zeromq {
 namespace {
 
 // With this many requests of one connection unanswered, the front stops reading it.
 constexpr std::size_t kRequestsMax = 10'000;
-// A DEALER may never read. Behind this much output, its replies are dropped, as a ROUTER does.
-constexpr std::size_t kUnreadRepliesBytesMax = std::size_t{16} << 20;
+// It also stops at this much memory. Only long envelopes take that much.
+constexpr std::size_t kRequesterBytesMax = std::size_t{64} << 20;
+// Beyond this many, a connection keeps only the callers that wait for a reply.
+constexpr std::size_t kIdleCallersMax = 8;
 // A socket that had a reply within this time probably has its next request on the way.
 constexpr Duration kBusyAfterReply = std::chrono::milliseconds(200);
+// A new REQ socket with an old id would take an old reply for that to its first request. So the
+// front first waits this long for such a request.
+constexpr Duration kNewRequestWithin = std::chrono::milliseconds(500);
 
 }  // namespace
 
-Requester::Requester(Connection& connection, Services& services, Tally& tally, Publisher& publisher,
-                     std::shared_ptr<client::Replies> replies)
+Requester::Requester(Connection& connection, CallerParts& parts, RoutingIds& routing_ids)
     : connection_(connection),
-      services_(services),
-      tally_(tally),
-      publisher_(publisher),
-      replies_(std::move(replies)),
-      replied_at_(services.loop.now()) {}
+      parts_(parts),
+      routing_ids_(routing_ids),
+      routing_id_(connection.peer().routing_id),
+      replied_at_(parts.entry.services.loop.now()) {
+  if (!routing_id_.empty()) routing_ids_.add(routing_id_, *this);
+}
 
 Requester::~Requester() {
-  for (const auto& [number, request] : at_workers_) replies_->cancel(request.ticket);
+  if (!routing_id_.empty()) routing_ids_.remove(routing_id_, *this, std::move(callers_));
 }
 
 bool Requester::accepts_input() const {
-  const std::size_t unanswered = replies_ ? unstored_.size() + at_workers_.size() : 0;
-  return !publisher_.backlog().is_full() && unanswered < kRequestsMax;
+  std::size_t unanswered = 0;
+  for (const Caller& caller : callers_) unanswered += caller.unanswered();
+  return !parts_.publisher.backlog().is_full() && unanswered < kRequestsMax &&
+         bytes_of(callers_) < kRequesterBytesMax;
 }
 
 void Requester::on_event(zmtp::Event event, const zmtp::Decoder& decoder) {
   if (event != zmtp::Event::message && event != zmtp::Event::too_large) return;
   const zmtp::Frames frames = decoder.frames();
-  const std::size_t body_at = envelope_size(frames, event == zmtp::Event::message);
-  Request& request = unstored_.emplace_back();
-  for (const std::string_view frame : frames.first(body_at)) {
-    zmtp::append_frame(request.envelope, frame, true);
-  }
-  held_bytes_ += sizeof(Request) + request.envelope.size();
+  // ZMQ_PROBE_ROUTER sends one empty frame first. A REQ socket has no other use for that message.
+  const bool is_first = !std::exchange(has_read_message_, true);
+  const bool is_empty = event == zmtp::Event::message && frames.size() == 1 && frames[0].empty();
+  if (is_empty && (is_first || is_req())) return;
 
-  std::string buffer;
-  const auto value = value_of(event, frames.subspan(body_at), kv::kMessageBytesMax, tally_, buffer);
-  if (value) {
-    publisher_.add(*value, buffer,
-                   callbacks_.guarded([this](Revision number) { on_stored(number); }));
+  // A REQ socket that asks no longer waits for an earlier reply.
+  if (!std::exchange(has_asked_, true) && is_req()) callers_.clear();
+  if (callers_.empty()) {
+    callers_.emplace_back(parts_);
+    attach_callers();
+  }
+  callers_.front().ask(event, frames, connection_.peer().type);
+}
+
+void Requester::inherit(Callers callers) {
+  if (is_req() && has_asked_) return;
+  callers_.splice(callers_.end(), callers);
+  if (callers_.size() > kIdleCallersMax)
+    callers_.remove_if([](const Caller& caller) { return !caller.is_waiting(); });
+  if (is_req()) {
+    attach_at_ = parts_.entry.services.loop.now() + kNewRequestWithin;
   } else {
-    request.is_refused = true;
-    answer_refused();
+    attach_callers();
   }
 }
 
-void Requester::on_stored(Revision number) {
-  Request request = std::move(unstored_.front());
-  unstored_.pop_front();
-  if (replies_) {
-    const auto answered = [this, number](const client::Answer& answer) {
-      on_answer(number, answer);
-    };
-    request.ticket = replies_->wait(number, std::nullopt, callbacks_.posted(answered));
-    at_workers_.emplace(number, std::move(request));
-  } else {
-    const std::string text = std::to_string(number.value());
-    reply(request, std::array<std::string_view, 1>{text});
-  }
-  answer_refused();
+// A machine that has given up the connection answers with a reset.
+void Requester::test_link() {
+  if (connection_.peer().has_commands && connection_.can_write())
+    zmtp::append_ping(connection_.out(), {});
 }
 
-void Requester::answer_refused() {
-  while (!unstored_.empty() && unstored_.front().is_refused) {
-    const Request request = std::move(unstored_.front());
-    unstored_.pop_front();
-    reply(request, std::array<std::string_view, 1>{"error: too large"});
-  }
+void Requester::attach_callers() {
+  attach_at_.reset();
+  for (Caller& caller : callers_) caller.outbox().attach(connection_, [this] { on_sent(); });
 }
 
-void Requester::on_answer(Revision number, const client::Answer& answer) {
-  const auto found = at_workers_.extract(number);
-  if (found.empty()) return;
-  std::vector<std::string_view> frames;
-  std::string error = "error: ";
-  if (answer.kind == client::Answer::Kind::replied) {
-    recipes::decode_frames(answer.value.view(), frames);
-  } else {
-    const bool has_own_error = answer.kind == client::Answer::Kind::failed && !answer.value.empty();
-    error += has_own_error ? answer.value.view() : std::string_view(answer.outcome.message);
-    frames = {error};
-  }
-  reply(found.mapped(), frames);
-  connection_.resume();
+void Requester::on_output_empty() {
+  for (Caller& caller : callers_) caller.outbox().send();
 }
 
-void Requester::reply(const Request& request, zmtp::Frames frames) {
-  held_bytes_ -= sizeof(Request) + request.envelope.size();
-  replied_at_ = services_.loop.now();
-  if (connection_.output_bytes() < kUnreadRepliesBytesMax) {
-    zmtp::append_message(connection_.out().append(request.envelope), frames);
-  } else {
-    tally_.warn("unread", "dropped a reply, because the program does not read its replies");
-  }
+void Requester::on_sent() {
+  replied_at_ = parts_.entry.services.loop.now();
   // A REQ socket whose request gets no reply waits for ever. Right now, it has none on the way.
-  if (is_draining_ && !is_waiting()) connection_.shut();
+  if (is_draining_ && !is_any_waiting(callers_)) connection_.shut();
+  connection_.resume();
 }
 
 void Requester::drain() {
   is_draining_ = true;
-  tick(services_.loop.now());
+  tick(parts_.entry.services.loop.now());
 }
 
 void Requester::tick(Instant now) {
-  if (is_draining_ && !is_waiting() && now - replied_at_ >= kBusyAfterReply) connection_.shut();
+  if (attach_at_ && now >= *attach_at_) attach_callers();
+  if (is_draining_ && !is_any_waiting(callers_) && now - replied_at_ >= kBusyAfterReply)
+    connection_.shut();
 }
 
 }  // namespace paxledger::zeromq

@@ -1,60 +1,42 @@
-// Serves a REQ or DEALER socket: each of its messages is published, and gets one reply.
-//
-// At an entry without a group, the reply is the number of the message. At one with a group, it is
-// the reply of a worker. A request that cannot succeed gets one frame that begins with "error: ".
-//
-// Invariant: numbers and "error: too large" come in the order of the requests. The replies of
-// workers come in the order in which the workers finish.
+// Serves a REQ or DEALER socket that sends requests. Its Caller publishes them, and gets the
+// replies. A socket with a routing id also has the callers of its earlier connections.
 #pragma once
 
-#include <deque>
-#include <map>
-
-#include "client/bus/replies.hpp"
-#include "servers/zeromq/senders/publisher.hpp"
-#include "servers/zeromq/sockets/connection.hpp"
+#include "servers/zeromq/requests/routing_ids.hpp"
 
 namespace paxledger::zeromq {
 
-class Requester final : public Role {
+class Requester final : public Role, private RoutingIds::Holder {
  public:
-  // `replies` is null at an entry without a group.
-  Requester(Connection& connection, Services& services, Tally& tally, Publisher& publisher,
-            std::shared_ptr<client::Replies> replies);
+  Requester(Connection& connection, CallerParts& parts, RoutingIds& routing_ids);
   ~Requester() override;
 
   void on_event(zmtp::Event event, const zmtp::Decoder& decoder) override;
+  void on_output_empty() override;
   void tick(Instant now) override;
   void drain() override;
   [[nodiscard]] bool accepts_input() const override;
   [[nodiscard]] std::size_t held_bytes() const override {
-    return held_bytes_ + connection_.output_bytes();
+    return bytes_of(callers_) + connection_.output_bytes();
   }
 
  private:
-  struct Request {
-    std::string envelope;  // in ZMTP
-    bool is_refused = false;
-    client::Replies::Ticket ticket = 0;
-  };
-
-  void on_stored(Revision number);
-  void on_answer(Revision number, const client::Answer& answer);
-  void answer_refused();
-  void reply(const Request& request, zmtp::Frames frames);
-  [[nodiscard]] bool is_waiting() const { return !unstored_.empty() || !at_workers_.empty(); }
+  void inherit(Callers callers) override;
+  void test_link() override;
+  void attach_callers();
+  void on_sent();
+  [[nodiscard]] bool is_req() const { return connection_.peer().type == zmtp::SocketType::req; }
 
   Connection& connection_;
-  Services& services_;
-  Tally& tally_;
-  Publisher& publisher_;
-  const std::shared_ptr<client::Replies> replies_;
-  Callbacks callbacks_{services_.loop};
+  CallerParts& parts_;
+  RoutingIds& routing_ids_;
+  const std::string routing_id_;
 
-  std::deque<Request> unstored_;
-  std::map<Revision, Request> at_workers_;
-  std::size_t held_bytes_ = 0;
+  Callers callers_;                   // The first one gets the new requests.
+  std::optional<Instant> attach_at_;  // Until then, inherited replies wait.
   Instant replied_at_;
+  bool has_read_message_ = false;
+  bool has_asked_ = false;
   bool is_draining_ = false;
 };
 

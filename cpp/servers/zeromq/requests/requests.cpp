@@ -1,38 +1,44 @@
 #include "servers/zeromq/requests/requests.hpp"
 
-#include "servers/zeromq/requests/rep_worker.hpp"
 #include "servers/zeromq/requests/requester.hpp"
 
 namespace paxledger::zeromq {
-namespace {
-
-// A REP socket can fail on a request, as the command of `paxledger work` can.
-constexpr std::uint32_t kRepAttemptsMax = 5;
-
-}  // namespace
 
 Requests::Requests(const EntryParts& parts, Publisher& publisher)
-    : parts_(parts),
-      publisher_(publisher),
-      pool_(parts.services, parts.tally, parts.settings, kRepAttemptsMax) {
+    : parts_(parts), callers_{parts, publisher}, routing_ids_(parts), workers_(parts) {
   const config::ZeromqEntry& entry = parts.settings;
-  if (!entry.group.empty())
-    replies_ = std::make_shared<client::Replies>(parts.services.client, entry.topic, entry.group);
+  if (!entry.group.empty()) {
+    callers_.replies = std::make_shared<client::Replies>(
+        parts.services.client, entry.topic, entry.group, client::Replies::Large::manifest);
+  }
+  if (entry.serves_workers) parts.services.worker_topics.insert(entry.topic);
+}
+
+Requests::~Requests() {
+  auto& topics = parts_.services.worker_topics;
+  if (parts_.settings.serves_workers) topics.erase(topics.find(parts_.settings.topic));
 }
 
 std::unique_ptr<Role> Requests::make_requester(Connection& connection) {
-  return std::make_unique<Requester>(connection, parts_.services, parts_.tally, publisher_,
-                                     replies_);
+  return std::make_unique<Requester>(connection, callers_, routing_ids_);
 }
 
 std::unique_ptr<Role> Requests::make_worker(Connection& connection) {
-  return std::make_unique<RepWorker>(connection, parts_.services, parts_.tally, pool_,
-                                     parts_.settings.worker_timeout.value_or(Duration::max()));
+  return std::make_unique<RequestWorker>(connection, workers_);
+}
+
+void Requests::tick() {
+  routing_ids_.tick();
+  workers_.writer.tick();
+  workers_.pool.tick();
+  workers_.pool.fill();  // Stored replies, and the end of a trial, give workers room.
 }
 
 void Requests::add_to(EntryReport& report) const {
-  const std::string problem = pool_.problem();
-  if (!problem.empty()) report.warnings.push_back("its workers get no messages: " + problem);
+  if (const std::string problem = workers_.pool.problem(); !problem.empty())
+    report.warnings.push_back("its workers get no messages: " + problem);
+  if (const std::string& problem = workers_.writer.problem(); !problem.empty())
+    report.warnings.push_back("the replies of its workers wait for the cluster: " + problem);
 }
 
 }  // namespace paxledger::zeromq

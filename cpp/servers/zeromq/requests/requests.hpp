@@ -1,11 +1,14 @@
 // The sockets of one entry that send requests, and those that reply to them.
+//
+// The two sides meet only in the cluster, so they may be at different fronts:
+//
+//   Requester -> Caller -> the topic -> WorkerPool -> RequestWorker -> the worker's socket
+//   Outbox <- client::Replies and FurtherReplies <- the keys of replies <- ReplyWriter <-'
 #pragma once
 
-#include "client/bus/replies.hpp"
 #include "servers/zeromq/entry_parts.hpp"
-#include "servers/zeromq/senders/publisher.hpp"
-#include "servers/zeromq/sockets/connection.hpp"
-#include "servers/zeromq/workers/worker_pool.hpp"
+#include "servers/zeromq/requests/request_worker.hpp"
+#include "servers/zeromq/requests/routing_ids.hpp"
 
 namespace paxledger::zeromq {
 
@@ -13,22 +16,25 @@ namespace paxledger::zeromq {
 class Requests {
  public:
   Requests(const EntryParts& parts, Publisher& publisher);
+  Requests(const Requests&) = delete;
+  Requests& operator=(const Requests&) = delete;
+  ~Requests();
 
   // Begins to take messages. Idempotent. Precondition: the topic is prepared.
-  void start() { pool_.start(); }
+  void start() { workers_.pool.start(); }
   [[nodiscard]] std::unique_ptr<Role> make_requester(Connection& connection);
   // Precondition: the entry has a group.
   [[nodiscard]] std::unique_ptr<Role> make_worker(Connection& connection);
-  void tick() { pool_.tick(); }
+  void tick();
   void add_to(EntryReport& report) const;
   // Gives back what it still holds in the cluster. Precondition: it has no role.
-  void close() { pool_.close(); }
+  void close() { workers_.pool.close(); }
 
  private:
   const EntryParts parts_;
-  Publisher& publisher_;
-  std::shared_ptr<client::Replies> replies_;  // if the entry has a group
-  WorkerPool pool_;
+  CallerParts callers_;
+  RoutingIds routing_ids_;
+  RequestWorkerParts workers_;
 };
 
 }  // namespace paxledger::zeromq
