@@ -6,6 +6,7 @@
 #include "client/transport/client.hpp"
 #include "servers/zeromq/callbacks.hpp"
 #include "servers/zeromq/logic/backlog.hpp"
+#include "servers/zeromq/logic/reader_memory.hpp"
 #include "servers/zeromq/logic/timeline.hpp"
 #include "servers/zeromq/sockets/large_inputs.hpp"
 
@@ -25,6 +26,7 @@ struct Services {
   BacklogSum window_room{.limit = std::uint64_t{32} << 20};  // the first of them, in memory
   std::vector<const Journal*> adopted_journals;              // the oldest first
   LargeInputs large_inputs;
+  ReaderMemory reader_memory;
   Timeline timeline;
   Errands errands;
   Instant heard_at;  // when the cluster last showed that it has a majority

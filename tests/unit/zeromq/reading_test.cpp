@@ -1,6 +1,12 @@
 #include <gtest/gtest.h>
 
+#include <deque>
+#include <random>
+
+#include "servers/zeromq/logic/number_runs.hpp"
 #include "servers/zeromq/logic/page_cache.hpp"
+#include "servers/zeromq/logic/prefix_board.hpp"
+#include "servers/zeromq/logic/reader_memory.hpp"
 #include "servers/zeromq/logic/receipts.hpp"
 
 namespace paxledger::zeromq {
@@ -38,9 +44,78 @@ TEST(Page, SelectsByThePlaceAndTheFirstFrame) {
   const auto page = page_of(10, {"a1", "b2", "\xC1\x92\xC4\1a\xC4\1x", "\xC1\x92\xC4\1x\xC4\1a"});
   PrefixSet prefixes;
   ASSERT_TRUE(prefixes.add("a"));
-  const Page::Selection selection = page->select(Revision(11), prefixes);
-  EXPECT_EQ(selection.numbers, std::vector{Revision(13)});
-  EXPECT_EQ(selection.bytes.view(), std::string_view("\1\1a\0\1x", 6));
+  const Page::Messages run = page->first_run(page->messages_after(Revision(11)), prefixes, 9, 99);
+  ASSERT_EQ(run.size(), 1U);
+  EXPECT_EQ(run.front().number, Revision(13));
+  EXPECT_EQ(page->bytes_of(run), std::string_view("\1\1a\0\1x", 6));
+}
+
+TEST(Page, EndsARunAtItsLimitsButGivesOneMessageOfAnySize) {
+  const auto page = page_of(0, {"aa", "bb", "cc"});
+  PrefixSet all;
+  ASSERT_TRUE(all.add(""));
+  const Page::Messages messages = page->messages_after(Revision(0));
+  EXPECT_EQ(page->first_run(messages, all, 2, 99).size(), 2U);
+  EXPECT_EQ(page->first_run(messages, all, 9, 11).size(), 2U);
+  EXPECT_EQ(page->first_run(messages, all, 9, 1).size(), 1U);
+  EXPECT_TRUE(page->first_run(messages, PrefixSet(), 9, 99).empty());
+}
+
+TEST(ReaderMemory, CountsASharedPageOnceAndLeavesTheLargestOut) {
+  const std::string large(std::size_t{30} << 20, 'x');
+  const auto page = page_of(0, {large});
+  ReaderMemory memory;
+  ReaderMemory::Share first(memory);
+  ReaderMemory::Share second(memory);
+  first.hold(page);
+  second.hold(page);
+  EXPECT_FALSE(memory.is_tight());
+  {
+    ReaderMemory::Share third(memory);
+    third.hold(page_of(1, {large}));
+    EXPECT_TRUE(memory.is_tight());
+    EXPECT_FALSE(memory.is_full());
+  }
+  EXPECT_FALSE(memory.is_tight());
+}
+
+TEST(NumberRuns, BehavesAsADeque) {
+  std::mt19937_64 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): a test must be repeatable
+  NumberRuns runs;
+  std::deque<Revision> plain;
+  for (int step = 0; step < 20'000; ++step) {
+    const std::uint64_t choice = random() % 10;
+    const std::uint64_t count = std::min<std::uint64_t>(random() % 9, plain.size());
+    if (choice == 0) {
+      runs.remove_first(count);
+      for (std::uint64_t i = 0; i < count; ++i) plain.pop_front();
+    } else if (choice == 1) {
+      runs.remove_last(count);
+      plain.resize(plain.size() - count);
+    } else {
+      plain.emplace_back((plain.empty() ? 0 : plain.back().value()) + 1 + choice / 8);
+      runs.push_back(plain.back());
+    }
+    ASSERT_EQ(runs.size(), plain.size());
+    for (std::size_t i = 0; i < plain.size(); i += 7) ASSERT_EQ(runs.at(i), plain[i]);
+  }
+}
+
+TEST(PrefixBoard, TellsOnlyTheFirstSubscriptionAndTheLastCancel) {
+  PrefixBoard board;
+  board.add("early");
+  std::string heard;
+  board.listen(&heard, [&heard](std::string_view prefix, bool is_wanted) {
+    heard.append(is_wanted ? "+" : "-").append(prefix);
+  });
+  board.add("a");
+  board.add("a");
+  board.remove("a");
+  EXPECT_EQ(heard, "+early+a");
+  board.remove("a");
+  board.forget(&heard);
+  board.remove("early");
+  EXPECT_EQ(heard, "+early+a-a");
 }
 
 TEST(PageCache, FindsThePageOfAPlaceAndForgetsTheOldestPage) {
@@ -57,18 +132,84 @@ TEST(PageCache, FindsThePageOfAPlaceAndForgetsTheOldestPage) {
   EXPECT_EQ(cache.find(Revision(5)), nullptr);
 }
 
-TEST(Receipts, SettleOnlyWhatAPongHasConfirmedLessTheResend) {
-  Receipts receipts(2);
+void send_and_confirm(Receipts& receipts, std::uint64_t count) {
+  receipts.note_sent(count);
+  ASSERT_TRUE(receipts.on_pong(receipts.take_ping()));
+}
+
+TEST(Receipts, SettleOnlyWhatAPongHasConfirmedLessTheResendAndTwo) {
+  Receipts receipts(2, 1);
   receipts.note_sent(5);
   const std::string context = receipts.take_ping();
   EXPECT_EQ(receipts.take_ping(), "");
   receipts.note_sent(5);
-  receipts.on_pong("");
-  receipts.on_pong(std::string(8, '\xFF'));
+  Receipts stranger(2, 2);
+  stranger.note_sent(5);
+  EXPECT_FALSE(receipts.on_pong(stranger.take_ping()));
+  EXPECT_FALSE(receipts.on_pong(""));
   EXPECT_EQ(receipts.take_settled(), 0U);
-  receipts.on_pong(context);
+  EXPECT_TRUE(receipts.on_pong(context));
   EXPECT_EQ(receipts.take_settled(), 1U);
   EXPECT_EQ(receipts.unconfirmed(), 5U);
+}
+
+TEST(Receipts, AskAfterEachOfTheFirstMessagesAndThenWhereAQueueIsFull) {
+  Receipts receipts(1000);
+  receipts.note_sent(99);
+  EXPECT_EQ(receipts.until_ping(), 1U);
+  receipts.note_sent(831);
+  EXPECT_EQ(receipts.until_ping(), 70U);
+
+  Receipts of_small_queue(5);
+  of_small_queue.note_sent(931);
+  EXPECT_EQ(of_small_queue.until_ping(), 1U);
+}
+
+TEST(Receipts, FromBytesLeaveOutWhatThePeerMayOnlyHaveBuffered) {
+  Receipts receipts(1);
+  for (int i = 0; i < 20; ++i) {
+    receipts.note_sent(1);
+    receipts.note_bytes(2000);
+  }
+  receipts.on_bytes_read(4001, 8000);
+  EXPECT_EQ(receipts.unconfirmed(), 3U);
+  EXPECT_EQ(receipts.unreceived(), 7U);
+  EXPECT_EQ(receipts.take_settled(), 10U);
+  receipts.on_bytes_read(0, 10'000'000);
+  EXPECT_EQ(receipts.unconfirmed(), 0U);
+  EXPECT_EQ(receipts.take_settled(), 0U);
+}
+
+TEST(Receipts, CountAcknowledgementsOnlyOfANewSocket) {
+  Receipts fresh(1000);
+  Receipts reconnected(1000);
+  reconnected.on_acknowledgement();
+  for (Receipts* const each : {&fresh, &reconnected}) {
+    each->note_sent(5);
+    each->on_acknowledgement();
+    each->on_acknowledgement();
+  }
+  EXPECT_EQ(fresh.take_settled(), 2U);
+  EXPECT_EQ(reconnected.take_settled(), 0U);
+}
+
+TEST(Receipts, OfASocketThatReturnsContinueThoseOfItsLastConnection) {
+  Receipts first(10);
+  send_and_confirm(first, 15);
+  first.note_sent(100);
+  EXPECT_EQ(first.take_settled(), 3U);
+
+  Receipts connecting(10);
+  connecting.inherit(first.kept(), false);
+  send_and_confirm(connecting, 5);
+  EXPECT_EQ(connecting.take_settled(), 5U);
+
+  Receipts binding(10);
+  binding.inherit(first.kept(), true);
+  send_and_confirm(binding, 23);
+  EXPECT_EQ(binding.take_settled(), 0U);
+  send_and_confirm(binding, 1);
+  EXPECT_EQ(binding.take_settled(), 24U);
 }
 
 }  // namespace

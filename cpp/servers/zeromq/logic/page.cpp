@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
 #include "core/recipes/frames.hpp"
 #include "servers/zeromq/zmtp/protocol.hpp"
 
@@ -15,55 +16,47 @@ Page::Page(Revision its_after, const client::FeedBatch& batch,
   for (const client::FeedMessage& message : batch.messages) {
     expected_bytes += kHeaderBytesMax + message.value.size();
   }
-  std::string bytes;
-  bytes.reserve(expected_bytes);
+  // Several frames can take a little more in ZMTP than in their value.
+  bytes_.reserve(expected_bytes + expected_bytes / 32);
   messages_.reserve(batch.messages.size());
 
+  const auto size = [this] { return static_cast<std::uint32_t>(bytes_.size()); };
   std::vector<std::string_view> frames;
-  for (const client::FeedMessage& message : batch.messages) {
-    recipes::decode_frames(message.value, frames);
-    const std::size_t begin = bytes.size();
-    zmtp::append_frame(bytes, frames.front(), frames.size() > 1);
-    const std::size_t first_frame = bytes.size() - frames.front().size();
-    if (frames.size() > 1) zmtp::append_message(bytes, zmtp::Frames(frames).subspan(1));
-    messages_.push_back({message.number, begin, bytes.size(), first_frame, frames.front().size()});
+  for (const client::FeedMessage& each : batch.messages) {
+    recipes::decode_frames(each.value, frames);
+    Message message{.number = each.number, .begin = size()};
+    zmtp::append_frame(bytes_, frames.front(), frames.size() > 1);
+    message.first_frame_bytes = static_cast<std::uint32_t>(frames.front().size());
+    message.first_frame = size() - message.first_frame_bytes;
+    if (frames.size() > 1) zmtp::append_message(bytes_, zmtp::Frames(frames).subspan(1));
+    message.end = size();
+    messages_.push_back(message);
   }
-  bytes_ = SharedBytes(std::move(bytes));
+  invariant(bytes_.size() <= UINT32_MAX, "a batch has a few megabytes, and one large message");
 }
 
-Page::Selection Page::select(Revision place, const PrefixSet& prefixes) const {
-  const std::span<const Message> rest(
-      std::ranges::upper_bound(messages_, place, {}, &Message::number), messages_.end());
-  Selection selection;
-  if (rest.empty()) return selection;
-  selection.numbers.reserve(rest.size());
-  if (prefixes.matches_all()) {
-    for (const Message& message : rest) selection.numbers.push_back(message.number);
-    selection.bytes = bytes_.slice(rest.front().begin);
-    return selection;
-  }
+Page::Messages Page::messages_after(Revision place) const {
+  return {std::ranges::upper_bound(messages_, place, {}, &Message::number), messages_.end()};
+}
 
-  const std::string_view all = bytes_.view();
-  std::vector<const Message*> matching;
-  std::size_t size = 0;
-  for (const Message& message : rest) {
-    if (!prefixes.matches(all.substr(message.first_frame, message.first_frame_bytes))) continue;
-    selection.numbers.push_back(message.number);
-    matching.push_back(&message);
-    size += message.end - message.begin;
+Page::Messages Page::first_run(Messages messages, const PrefixSet& prefixes,
+                               std::uint64_t count_max, std::size_t bytes_max) const {
+  const auto matches = [&, all = prefixes.matches_all()](const Message& message) {
+    return all || prefixes.matches(std::string_view(bytes_).substr(message.first_frame,
+                                                                   message.first_frame_bytes));
+  };
+  const Messages rest(std::ranges::find_if(messages, matches), messages.end());
+  if (rest.empty()) return rest;
+  std::size_t count = 1;
+  while (count < std::min<std::uint64_t>(rest.size(), count_max) &&
+         rest[count].end - rest.front().begin <= bytes_max && matches(rest[count])) {
+    ++count;
   }
-  if (matching.empty()) return selection;
-  // Subscribers share the bytes of neighbours, and so those of a large message.
-  if (matching.back()->end - matching.front()->begin == size) {
-    selection.bytes = bytes_.slice(matching.front()->begin, size);
-    return selection;
-  }
-  std::string bytes;
-  bytes.reserve(size);
-  for (const Message* const each : matching)
-    bytes += all.substr(each->begin, each->end - each->begin);
-  selection.bytes = SharedBytes(std::move(bytes));
-  return selection;
+  return rest.first(count);
+}
+
+std::string_view Page::bytes_of(Messages run) const {
+  return std::string_view(bytes_).substr(run.front().begin, run.back().end - run.front().begin);
 }
 
 Revision Page::last_number() const {

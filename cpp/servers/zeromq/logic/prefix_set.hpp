@@ -18,10 +18,13 @@ class PrefixSet {
   [[nodiscard]] bool add(std::string_view prefix);
   void remove(std::string_view prefix);
 
+  [[nodiscard]] bool contains(std::string_view prefix) const { return prefixes_.contains(prefix); }
   [[nodiscard]] bool matches(std::string_view first_frame) const;
   [[nodiscard]] bool matches_all() const { return !empty() && prefixes_.begin()->empty(); }
   [[nodiscard]] bool empty() const { return prefixes_.empty(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] auto begin() const { return prefixes_.begin(); }
+  [[nodiscard]] auto end() const { return prefixes_.end(); }
 
  private:
   std::set<std::string, std::less<>> prefixes_;

@@ -93,10 +93,9 @@ Receipts::Kept Receipts::kept() const {
 }
 
 void Receipts::inherit(const Kept& kept, bool has_queue_per_connection) {
-  invariant(settled_ == 0, "inherited messages are settled before the others");
+  invariant(settled_ == 0 && acknowledged_ == 0,
+            "inherited messages are settled before the others");
   inherited_ = kept;
-  counts_acknowledgements_ = false;
-  acknowledged_ = 0;
   // It will probably hang up again within one queue. With exact receipts, nothing then comes twice.
   single_pings_ = std::max(single_pings_, held_back_);
   if (has_queue_per_connection) settles_from_ = 2 * held_back_;

@@ -61,10 +61,8 @@ void SocketReceipts::note_sent(std::uint64_t count, std::uint64_t bytes) {
 }
 
 void SocketReceipts::ask() {
-  if (takes_pings()) {
-    const std::string context = counts_.take_ping();
-    if (!context.empty()) zmtp::append_ping(connection_.out(), context);
-  }
+  const std::string context = counts_.take_ping();
+  if (!context.empty() && takes_pings()) zmtp::append_ping(connection_.out(), context);
   look_soon();
 }
 
@@ -76,8 +74,6 @@ void SocketReceipts::on_pong(std::string_view context) {
 }
 
 void SocketReceipts::on_acknowledgement() {
-  // A socket that acknowledges during the probe is working on its old queue.
-  if (returned_ == Return::probing) return counts_.ignore_acknowledgements();
   counts_.on_acknowledgement();
   changed_();
 }
@@ -91,7 +87,7 @@ std::size_t SocketReceipts::take_settled() {
 bool SocketReceipts::needs_look() const {
   if (!connection_.is_open()) return false;
   if (returned_ == Return::probing) return true;
-  return counts_.unreceived() > 0 && (needs_kernel() || (holds_back() && !has_sought_process_));
+  return counts_.unconfirmed() > 0 && (needs_kernel() || (holds_back() && !has_sought_process_));
 }
 
 void SocketReceipts::look_soon() {
@@ -121,14 +117,15 @@ void SocketReceipts::look() {
   const bool has_changed =
       before != std::tuple(counts_.unconfirmed(), counts_.unreceived(), returned_);
   look_pause_ = has_changed ? kLookPauseMin : std::min(2 * look_pause_, kLookPauseMax);
-  ask();  // The peer may have sent its first PING.
+  look_soon();
   if (has_changed) changed_();
 }
 
 // --- a socket that returns ----------------------------------------------------------------------
 
-std::optional<Absence> SocketReceipts::absence() const {
-  const bool was_stalled = counts_.unreceived() > 0 && returned_ != Return::probing;
+std::optional<Absence> SocketReceipts::absence(bool is_inside_message) const {
+  const bool was_stalled =
+      (is_inside_message || counts_.unreceived() > 0) && returned_ != Return::probing;
   const bool gives_receipts = has_ponged_ || returned_ == Return::same_socket;
   if (!holds_back() || !connection_.has_heartbeats() || !gives_receipts || !was_stalled) {
     return std::nullopt;
@@ -144,6 +141,7 @@ bool SocketReceipts::may_end(const Absence& absence) const {
 void SocketReceipts::expect(const Absence& absence) {
   invariant(counts_.sent() == 0, "a return is recognized before the first message");
   expected_ = absence;
+  counts_.ignore_acknowledgements();  // They may be for its old queue.
   process_ = absence.process;
   has_sought_process_ = process_.has_value();
   const Duration away = loop_.now() - absence.since;

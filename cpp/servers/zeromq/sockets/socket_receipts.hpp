@@ -58,8 +58,9 @@ class SocketReceipts {
   [[nodiscard]] bool holds_back() const { return counts_.holds_back(); }
 
   // Call it when the connection has ended, after take_settled(). If the socket may return, it has
-  // kept the unsettled messages but for the last unreceived() ones.
-  [[nodiscard]] std::optional<Absence> absence() const;
+  // kept the unsettled messages but for the last unreceived() ones. `is_inside_message` says
+  // that a further message was written only in part.
+  [[nodiscard]] std::optional<Absence> absence(bool is_inside_message = false) const;
   // Returns whether this may be the socket that has left.
   [[nodiscard]] bool may_end(const Absence& absence) const;
   // Begins to find that out. Precondition: may_end(), and nothing was sent.

@@ -1,116 +1,155 @@
 #include "servers/zeromq/subscribers/named_subscription.hpp"
 
-#include "servers/zeromq/subscribers/since.hpp"
-
 namespace paxledger::zeromq {
 namespace {
 
 // With this many messages without a receipt, it waits for one.
 constexpr std::uint64_t kUnconfirmedMax = 50'000;
 
+using SocketReturn = SocketReceipts::Return;
+
 }  // namespace
 
+NamedSubscription::NamedSubscription(const Parts& parts, Shared& shared)
+    : Subscription(parts),
+      shared_(shared),
+      receipts_(parts.connection, parts.services.loop, parts.entry, [this] { settle_soon(); }) {
+  std::optional<std::unique_ptr<NamedPlace>> left = shared_.absences.claim(receipts_);
+  if (!left) return;
+  attach(std::move(*left));
+  is_probing_ = true;
+  move_to(name_->before_last(name_->unsettled()));
+  if (receipts_.returned() != SocketReturn::probing) end_probe();
+}
+
 NamedSubscription::~NamedSubscription() {
-  if (subscriber_) subscriber_->close(parts_.services.errands.begin());
+  if (!name_ || is_probing_) return;
+  settle();
+  std::optional<Absence> absence = receipts_.absence(is_inside_message());
+  if (!absence || is_draining_ || name_->error()) return;
+  name_->when_changed(nullptr);
+  name_->take_back(std::min(receipts_.unreceived(), sent_));
+  absence->kept.messages = name_->unsettled();
+  shared_.absences.add(std::move(*absence), std::move(name_));
 }
 
 void NamedSubscription::on_subscribe() {
-  if (!std::exchange(has_subscribed_, true)) open();
+  if (name_) return;
+  const EntryParts entry{parts_.services, parts_.tally, parts_.entry};
+  attach(std::make_unique<NamedPlace>(entry, shared_.circles));
+  if (has_sent_probe_) name_->note_filler();
 }
 
-void NamedSubscription::open() {
-  const config::ZeromqEntry& entry = parts_.entry;
-  waiting_since_ = parts_.services.loop.now();
-  const client::SubscriberStart start = is_since_pruned_ ? client::kSinceAll : since_of(entry);
-  subscriber_ = client::Subscriber::open(parts_.services.client, entry.topic, entry.subscriber,
-                                         {.ttl_ms = kLeaseTtlMs, .start = start});
-  subscriber_->start(callbacks_.posted([this](const client::Outcome& outcome) {
-    if (client::is_retryable(outcome.code)) return subscriber_.reset();  // tick() tries again.
-    if (outcome.code == ErrorCode::pruned && !std::exchange(is_since_pruned_, true))
-      return subscriber_.reset();
-    follow_position();
+void NamedSubscription::attach(std::unique_ptr<NamedPlace> name) {
+  name_ = std::move(name);
+  const auto changed = [this] {
+    if (name_->error()) return fail(*name_->error());
+    parts_.connection.wake();
+  };
+  name_->when_changed(changed);
+  changed();
+}
+
+void NamedSubscription::end_probe() {
+  is_probing_ = false;
+  if (receipts_.returned() == SocketReturn::same_socket) {
+    if (has_sent_probe_) name_->note_filler();
+    return resume_at(name_->before_last(0));
+  }
+  name_.reset();
+  if (has_prefixes()) on_subscribe();
+}
+
+// --- sending ------------------------------------------------------------------------------------
+
+void NamedSubscription::resume_at(Revision place) {
+  move_to(place);
+  own_feed_.reset();
+  const client::StoredPlace& start = name_->start();
+  if (place < start.kept_through) own_feed_.emplace(parts_.services, parts_.entry.topic, 0, start);
+}
+
+Subscription::Source NamedSubscription::source() {
+  if (is_probing_ && receipts_.returned() != SocketReturn::probing) end_probe();
+  if (!name_ || is_draining_ || room() == 0) return {};
+  if (is_probing_) return {&parts_.feed, true};
+  if (name_->begin_new_round()) resume_at(name_->start().after);
+
+  // A socket that returns sends all its prefixes at once.
+  const bool has_returned = receipts_.returned() == SocketReturn::same_socket;
+  is_running_ = has_prefixes() && (is_running_ || has_returned || has_all_prefixes());
+  if (!is_running_ || !name_->is_held()) return {};
+  if (*place() >= std::max(name_->start().kept_through, name_->start().received)) own_feed_.reset();
+  return {own_feed_ ? &*own_feed_ : &parts_.feed};
+}
+
+// Messages that a socket has received are not missed.
+bool NamedSubscription::looks_closer_at_gap() {
+  if (own_feed_ || is_probing_ || *place() >= name_->start().received) return false;
+  own_feed_.emplace(parts_.services, parts_.entry.topic, 0, name_->start());
+  return true;
+}
+
+std::uint64_t NamedSubscription::room() const {
+  if (is_probing_) return has_sent_probe_ ? 0 : 1;
+  return receipts_.unconfirmed() < kUnconfirmedMax ? receipts_.room() : 0;
+}
+
+void NamedSubscription::on_sent(Page::Messages run, std::size_t bytes) {
+  receipts_.note_sent(run.size(), bytes);
+  if (is_probing_) {
+    has_sent_probe_ = true;
+    return;
+  }
+  sent_ += run.size();
+  name_->note_sent(run);
+}
+
+void NamedSubscription::on_slice_done(Revision last_message) {
+  receipts_.ask();
+  if (is_probing_) return;
+  name_->note_read(*place(), last_message);
+  if (receipts_.unconfirmed() == 0) settle_soon();
+}
+
+void NamedSubscription::on_nothing_to_send() {
+  if (is_draining_ && receipts_.unconfirmed() == 0) parts_.connection.shut();
+}
+
+// --- receipts -----------------------------------------------------------------------------------
+
+void NamedSubscription::on_event(zmtp::Event event, const zmtp::Decoder& decoder) {
+  if (event == zmtp::Event::pong) return receipts_.on_pong(decoder.data());
+  Subscription::on_event(event, decoder);
+}
+
+// One read can bring thousands of acknowledgements.
+void NamedSubscription::settle_soon() {
+  if (std::exchange(is_settling_due_, true)) return;
+  parts_.services.loop.defer(callbacks_.guarded([this] {
+    is_settling_due_ = false;
+    if (name_ && !is_probing_) settle();
+    parts_.connection.wake();
   }));
 }
 
-void NamedSubscription::follow_position() {
-  const Result<client::Subscriber::Position> position = subscriber_->position();
-  if (!position) return fail(position.error());
-  if (position->round != position_.round) begin_round(position->place);
-  if (position_.is_held) waiting_since_ = parts_.services.loop.now();
-  position_ = *position;
-  subscriber_->when_changed(position_, callbacks_.posted([this] { follow_position(); }));
-  parts_.connection.wake();
-}
-
-void NamedSubscription::begin_round(const client::StoredPlace& place) {
-  place_ = place.after;
-  last_message_ = gap_through_ = {};
-  unsettled_before_ += unsettled_.size();
-  unsettled_.clear();
-  own_feed_.reset();
-  own_through_ = std::max(place.kept_through, place.received);
-  if (place.after < own_through_) own_feed_.emplace(parts_.services, parts_.entry.topic, 0, place);
-}
-
-SharedFeed* NamedSubscription::source() {
-  is_running_ = has_prefixes() && (is_running_ || has_all_prefixes());
-  if (!is_running_ || !position_.is_held || is_draining_) return nullptr;
-  if (receipts_.unconfirmed() >= kUnconfirmedMax) return nullptr;
-  if (*place_ >= own_through_) own_feed_.reset();
-  return own_feed_ ? &*own_feed_ : &parts_.feed;
-}
-
-void NamedSubscription::on_sent(const Page& page, const std::vector<Revision>& numbers) {
-  unsettled_.insert(unsettled_.end(), numbers.begin(), numbers.end());
-  // The end of a gap is stored as soon as a message is, so that `status` sees it passed.
-  last_message_ = std::max({last_message_, page.last_number(), gap_through_});
-  receipts_.note_sent(numbers.size());
-  const std::string context = receipts_.take_ping();
-  if (!context.empty() && parts_.connection.peer().has_commands)
-    zmtp::append_ping(parts_.connection.out(), context);
-  if (numbers.empty()) settle();
-}
-
-void NamedSubscription::on_event(zmtp::Event event, const zmtp::Decoder& decoder) {
-  if (event != zmtp::Event::pong) return Subscription::on_event(event, decoder);
-  receipts_.on_pong(decoder.data());
-  settle();
-  parts_.connection.wake();
-}
-
-void NamedSubscription::on_output_empty() {
-  if (!parts_.connection.peer().has_commands && receipts_.unconfirmed() > 0) {
-    receipts_.confirm_all();
-    settle();
-  }
-  if (is_draining_ && receipts_.unconfirmed() == 0) parts_.connection.shut();
-  Subscription::on_output_empty();
-}
-
 void NamedSubscription::settle() {
-  const std::size_t settled = receipts_.take_settled();
-  const std::size_t earlier = std::min(settled, unsettled_before_);
-  unsettled_before_ -= earlier;
-  invariant(settled - earlier <= unsettled_.size(), "only messages that were sent are settled");
-  unsettled_.erase(unsettled_.begin(),
-                   unsettled_.begin() + static_cast<std::ptrdiff_t>(settled - earlier));
-  if (!place_) return;
-  const Revision done = unsettled_.empty() ? *place_ : Revision(unsettled_.front().value() - 1);
-  subscriber_->advance(position_.round, std::min(done, last_message_));
-  subscriber_->pass(position_.round, done);
-  if (!receipts_.holds_back()) return;
-
-  // The messages without a receipt are the last ones that it has sent.
-  const std::size_t open = std::min<std::size_t>(receipts_.unconfirmed(), unsettled_.size());
-  const Revision received =
-      open == 0 ? *place_ : Revision(unsettled_[unsettled_.size() - open].value() - 1);
-  subscriber_->note_received(position_.round, received, last_message_);
+  name_->settle(receipts_.take_settled(), std::min(receipts_.unconfirmed(), sent_));
 }
 
-void NamedSubscription::tick(Instant /*now*/) {
-  if (has_subscribed_ && !subscriber_ && !is_draining_) open();
+Revision NamedSubscription::reached() const {
+  const std::uint64_t on_their_way = std::min(receipts_.unconfirmed(), sent_);
+  return on_their_way == 0 ? *place() : name_->before_last(on_their_way);
+}
+
+// --- time and the end ---------------------------------------------------------------------------
+
+void NamedSubscription::tick(Instant now) {
+  Subscription::tick(now);
+  if (name_ && !is_draining_) name_->tick();
   if (own_feed_) own_feed_->tick();
   if (!is_running_ && has_all_prefixes()) parts_.connection.wake();
+  if (sent_ > 0 && is_caught_up()) shared_.circles = 0;
 }
 
 void NamedSubscription::drain() {
@@ -119,9 +158,9 @@ void NamedSubscription::drain() {
 }
 
 void NamedSubscription::add_to(EntryReport& report) const {
-  if (position_.is_held) return Subscription::add_to(report);
-  // In an outage, it waits for the cluster and not for another reader.
-  if (has_subscribed_ && parts_.services.heard_at > waiting_since_) ++report.waiting_readers;
+  if (!name_) return;
+  if (name_->is_held()) return Subscription::add_to(report);
+  if (name_->waits_for_reader()) ++report.waiting_readers;
 }
 
 }  // namespace paxledger::zeromq

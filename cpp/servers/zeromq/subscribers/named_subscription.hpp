@@ -1,54 +1,58 @@
-// A subscription with a stored place, which follows the receipts of its socket (receipts.hpp).
+// A subscription with a stored place (named_place.hpp), which follows the receipts of its socket.
 //
-// A client::Subscriber has the lock of the name. So a second socket waits until the first has gone,
-// at this front or at another.
-//
-// Invariant: the place that it reports lies before every matching message that is not settled.
+// If the socket may return (socket_receipts.hpp), the place waits for it, and keeps the name. The
+// probe is the message at the stored place: a new socket would get that one first anyway.
 #pragma once
 
-#include <deque>
-
-#include "client/bus/subscriber.hpp"
-#include "servers/zeromq/logic/receipts.hpp"
+#include "servers/zeromq/sockets/absences.hpp"
+#include "servers/zeromq/subscribers/named_place.hpp"
 #include "servers/zeromq/subscribers/subscription.hpp"
 
 namespace paxledger::zeromq {
 
 class NamedSubscription final : public Subscription {
  public:
-  explicit NamedSubscription(const Parts& parts)
-      : Subscription(parts), receipts_(parts.entry.resend) {}
+  // What outlasts the connections of an entry.
+  struct Shared {
+    std::uint64_t circles = 0;
+    Absences<std::unique_ptr<NamedPlace>> absences;
+  };
+
+  NamedSubscription(const Parts& parts, Shared& shared);
   ~NamedSubscription() override;
 
   void on_event(zmtp::Event event, const zmtp::Decoder& decoder) override;
-  void on_output_empty() override;
   void tick(Instant now) override;
   void drain() override;
   void add_to(EntryReport& report) const override;
 
  private:
   void on_subscribe() override;
-  [[nodiscard]] SharedFeed* source() override;
-  void on_sent(const Page& page, const std::vector<Revision>& numbers) override;
+  void on_acknowledgement() override { receipts_.on_acknowledgement(); }
+  [[nodiscard]] Source source() override;
+  [[nodiscard]] bool looks_closer_at_gap() override;
+  [[nodiscard]] std::uint64_t room() const override;
+  void on_sent(Page::Messages run, std::size_t bytes) override;
+  void on_slice_done(Revision last_message) override;
+  void on_nothing_to_send() override;
+  [[nodiscard]] Revision reached() const override;
 
-  void open();
-  void follow_position();
-  void begin_round(const client::StoredPlace& place);
+  void attach(std::unique_ptr<NamedPlace> name);
+  void end_probe();
+  void resume_at(Revision place);
+  void settle_soon();
   void settle();
 
-  std::shared_ptr<client::Subscriber> subscriber_;  // null until a prefix, and after an outage
-  client::Subscriber::Position position_;
-  // Up to this place, its messages and gaps differ from those that others read.
-  Revision own_through_;
+  Shared& shared_;
+  SocketReceipts receipts_;
+  std::unique_ptr<NamedPlace> name_;  // null until a prefix, unless the socket may have returned
+  // For the start of a round, where its messages or gaps differ from those that others read.
   std::optional<SharedFeed> own_feed_;
 
-  Receipts receipts_;
-  std::deque<Revision> unsettled_;    // the numbers of the messages of this round
-  std::size_t unsettled_before_ = 0;  // messages of earlier rounds, which come before those
-  Revision last_message_;             // the last one of this round that it has sent or skipped
-  Instant waiting_since_;             // for the lock
-  bool is_since_pruned_ = false;      // The history is shorter than the entry's `since`.
-  bool has_subscribed_ = false;
+  bool is_probing_ = false;
+  bool has_sent_probe_ = false;
+  std::uint64_t sent_ = 0;  // without the probe
+  bool is_settling_due_ = false;
   bool is_running_ = false;
   bool is_draining_ = false;
 };

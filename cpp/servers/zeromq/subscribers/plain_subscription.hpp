@@ -15,14 +15,17 @@ class PlainSubscription final : public Subscription {
 
  private:
   void on_subscribe() override;
-  [[nodiscard]] SharedFeed* source() override;
+  [[nodiscard]] Source source() override;
+  void on_nothing_to_send() override;
+
   void find_start();
   void on_start_found(const client::Outcome& outcome);
 
   std::optional<kv::Moment> start_;           // set by the first prefix
   Instant asked_at_;                          // at that time
   std::optional<Revision> known_when_asked_;  // the newest revision that the front knew then
-  std::shared_ptr<client::Feed> finder_;      // turns `start_` into a place
+  std::shared_ptr<client::Feed> finder_;      // turns a `start_` in the past into a place
+  bool is_asking_ = false;
   bool is_running_ = false;
   bool is_draining_ = false;
 };

@@ -7,7 +7,7 @@
 namespace paxledger::zeromq {
 namespace {
 
-constexpr std::ptrdiff_t kBusyCursorsMax = 8;
+constexpr std::size_t kCursorsMax = 4;
 // A wanted cursor that has delivered nothing for this time counts as waiting for new messages.
 constexpr Duration kCursorIdleAfter = std::chrono::milliseconds(250);
 constexpr Duration kUnwantedCursorTimeMax = std::chrono::seconds(1);
@@ -24,12 +24,12 @@ SharedFeed::~SharedFeed() {
 }
 
 Result<std::shared_ptr<const Page>> SharedFeed::page_after(Revision place, const void* reader,
-                                                           std::function<void()> waiter) {
+                                                           Waiter waiter) {
   used_at_ = services_.loop.now();
   if (std::shared_ptr<const Page> page = cache_.find(place)) return page;
   if (const auto failed = failures_.find(place); failed != failures_.end()) return failed->second;
 
-  waiters_.insert_or_assign(reader, std::move(waiter));
+  waiters_.insert_or_assign(reader, Wait{place, std::move(waiter)});
   if (const auto cursor = cursors_.find(place); cursor != cursors_.end()) {
     want(place, cursor->second);
   } else if (std::ranges::find(queue_, place) == queue_.end()) {
@@ -57,56 +57,78 @@ void SharedFeed::on_ready(Revision place, const client::Feed* feed) {
     cache_.clear();
     failures_.insert_or_assign(place, batch.error());
     drop(found);
+    wake_waiters(place, nullptr);
   } else if (*batch && (*batch)->through > place) {
-    cache_.add(std::make_shared<const Page>(place, **batch, cursor.gap));
-    services_.timeline.note((*batch)->through, services_.loop.now());
-    move_on(std::move(cursors_.extract(found).mapped()), (*batch)->through);
+    const auto page = std::make_shared<const Page>(place, **batch, cursor.gap);
+    cache_.add(page);
+    services_.timeline.note(page->through, services_.loop.now());
+    move_on(std::move(cursors_.extract(found).mapped()), *page);
+    wake_waiters(place, page);
   } else {
     cursor.is_wanted = false;
     return want(place, cursor);
   }
-  wake_waiters();
   admit_queued();
 }
 
-// The new page may also have answered the readers of other cursors.
-void SharedFeed::move_on(Cursor cursor, Revision place) {
-  for (auto other = cursors_.begin(); other != cursors_.end() && other->first < place;) {
-    other = cache_.find(other->first) ? drop(other) : std::next(other);
+// The new page may also have answered the readers of other places.
+void SharedFeed::move_on(Cursor cursor, const Page& page) {
+  std::erase_if(queue_, [&page](Revision place) { return page.covers(place); });
+  for (auto other = cursors_.begin(); other != cursors_.end();) {
+    other = page.covers(other->first) ? drop(other) : std::next(other);
   }
-  if (cursors_.contains(place) || cache_.find(place)) return cursor.feed->close();
-  cursors_.emplace(place, Cursor{std::move(cursor.feed), services_.loop.now()});
+  if (cursors_.contains(page.through) || cache_.find(page.through)) return cursor.feed->close();
+  cursors_.emplace(page.through, Cursor{std::move(cursor.feed), services_.loop.now()});
 }
 
 void SharedFeed::admit_queued() {
-  for (; !queue_.empty(); queue_.pop_front()) {
-    const Revision place = queue_.front();
-    if (cache_.find(place)) continue;  // Its waiters were woken when that page came.
-    if (!cursors_.contains(place)) {
-      if (!make_room()) return;
-      const client::FeedQuery query{.topic = topic_,
-                                    .since = {.revision = place},
-                                    .kept_through = start_.kept_through,
-                                    .skips_gaps = true,
-                                    .received = start_.received};
-      const auto feed = std::make_shared<client::Feed>(services_.client, query);
-      feed->start(client::ignore_outcome);  // take() repeats its error.
-      cursors_.emplace(place, Cursor{feed});
+  for (const Revision place : std::exchange(queue_, {})) {
+    if (!cursors_.contains(place) && make_room(place)) open_cursor(place);
+    if (const auto cursor = cursors_.find(place); cursor != cursors_.end()) {
+      want(place, cursor->second);
+    } else {
+      queue_.push_back(place);
     }
-    want(place, cursors_.at(place));
   }
 }
 
-bool SharedFeed::make_room() {
-  const auto is_busy = [now = services_.loop.now()](const Cursors::value_type& each) {
-    return !each.second.is_wanted || now - each.second.since < kCursorIdleAfter;
-  };
-  if (std::ranges::count_if(cursors_, is_busy) < kBusyCursorsMax) return true;
-  const auto unwanted =
-      std::ranges::find_if(cursors_, [](const auto& each) { return !each.second.is_wanted; });
-  if (unwanted == cursors_.end()) return false;
-  drop(unwanted);
+void SharedFeed::open_cursor(Revision place) {
+  const client::FeedQuery query{.topic = topic_,
+                                .since = {.revision = place},
+                                .kept_through = start_.kept_through,
+                                .skips_gaps = true,
+                                .received = start_.received};
+  const auto feed = std::make_shared<client::Feed>(services_.client, query);
+  feed->start(client::ignore_outcome);  // take() repeats its error.
+  cursors_.emplace(place, Cursor{feed});
+}
+
+bool SharedFeed::make_room(Revision place) {
+  if (services_.reader_memory.is_full()) return false;
+  if (cursors_.size() < kCursorsMax) return true;
+  const auto spare = find_spare_cursor(place);
+  if (spare == cursors_.end()) return false;
+  if (spare->second.is_wanted) queue_.push_back(spare->first);
+  drop(spare);
   return true;
+}
+
+// An idle cursor is spare if a lower one serves its place. Only a place that none of them serves
+// may take it, or the highest place, which must not depend on a read that may hang in the history.
+SharedFeed::Cursors::iterator SharedFeed::find_spare_cursor(Revision place) {
+  const auto highest = std::prev(cursors_.end());
+  const auto is_unwanted = [](const Cursors::value_type& each) { return !each.second.is_wanted; };
+  const auto unwanted = std::find_if(cursors_.begin(), highest, is_unwanted);
+  if (unwanted != highest) return unwanted;
+
+  const auto is_idle = [now = services_.loop.now()](const Cursors::value_type& each) {
+    return now - each.second.since >= kCursorIdleAfter;
+  };
+  const auto lowest_idle = std::find_if(cursors_.begin(), highest, is_idle);
+  if (lowest_idle == highest) return cursors_.end();
+  if (place > lowest_idle->first && place < highest->first) return cursors_.end();
+  const auto second_idle = std::find_if(std::next(lowest_idle), highest, is_idle);
+  return second_idle == highest ? cursors_.end() : second_idle;
 }
 
 SharedFeed::Cursors::iterator SharedFeed::drop(Cursors::iterator cursor) {
@@ -114,8 +136,15 @@ SharedFeed::Cursors::iterator SharedFeed::drop(Cursors::iterator cursor) {
   return cursors_.erase(cursor);
 }
 
-void SharedFeed::wake_waiters() {
-  for (const auto& [reader, waiter] : std::exchange(waiters_, {})) waiter();
+void SharedFeed::wake_waiters(Revision place, const std::shared_ptr<const Page>& page) {
+  for (auto each = waiters_.begin(); each != waiters_.end();) {
+    const Revision wanted = each->second.place;
+    if (page ? page->covers(wanted) : wanted == place) {
+      waiters_.extract(each++).mapped().waiter(page);
+    } else {
+      ++each;
+    }
+  }
 }
 
 void SharedFeed::tick() {

@@ -5,8 +5,9 @@
 // subscribers that keep up as they serve one, and a stalled subscriber costs no read at all.
 //
 // A *cursor* is a client::Feed at a place that somebody has asked for. It moves on with its reader.
-// Subscribers that catch up from many places take turns, which bounds the memory of the reads. A
-// cursor that waits for new messages holds nothing, and does not count.
+// There are only a few, which bounds the memory of the reads. So subscribers that catch up from
+// many places take turns, but the highest cursor stays for those that keep up. A cursor that waits
+// for new messages also serves the places above it.
 //
 // Invariant: each place that has a waiter is in the queue, or has a wanted cursor.
 #pragma once
@@ -17,25 +18,31 @@
 #include "client/bus/feed.hpp"
 #include "client/bus/subscribers.hpp"
 #include "servers/zeromq/logic/page_cache.hpp"
+#include "servers/zeromq/logic/prefix_board.hpp"
 #include "servers/zeromq/services.hpp"
 
 namespace paxledger::zeromq {
 
 class SharedFeed {
  public:
+  // Gets the page that has arrived, or null if it should ask again. It must not call the feed.
+  using Waiter = std::function<void(const std::shared_ptr<const Page>&)>;
+
   // `start` is the place of the only reader, if that is a named subscriber with a feed of its own.
   SharedFeed(Services& services, std::string topic, std::size_t cache_bytes,
              const client::StoredPlace& start = {});
   ~SharedFeed();
 
-  // Returns the page that continues at this place. If that is null, it calls `waiter` when it is
-  // worth asking again. A later call of the same `reader` replaces the waiter. An error is one of
+  // Returns the page that continues at this place. If that is null, it calls `waiter` later.
+  // A further call of the same `reader` replaces the waiter. An error is one of
   // client::Feed::take().
   [[nodiscard]] Result<std::shared_ptr<const Page>> page_after(Revision place, const void* reader,
-                                                               std::function<void()> waiter);
+                                                               Waiter waiter);
   void forget(const void* reader) { waiters_.erase(reader); }
   void forget_pages() { cache_.clear(); }
   void tick();
+
+  [[nodiscard]] PrefixBoard& prefixes() { return prefixes_; }
 
  private:
   struct Cursor {
@@ -44,15 +51,22 @@ class SharedFeed {
     bool is_wanted = false;              // If not, it only reads ahead.
     std::optional<client::FeedGap> gap;  // for its next page
   };
+  struct Wait {
+    Revision place;
+    Waiter waiter;
+  };
   using Cursors = std::map<Revision, Cursor>;  // by place
 
   void want(Revision place, Cursor& cursor);
   void on_ready(Revision place, const client::Feed* feed);
-  void move_on(Cursor cursor, Revision place);
+  void move_on(Cursor cursor, const Page& page);
   void admit_queued();
-  [[nodiscard]] bool make_room();
+  void open_cursor(Revision place);
+  [[nodiscard]] bool make_room(Revision place);
+  [[nodiscard]] Cursors::iterator find_spare_cursor(Revision place);
   Cursors::iterator drop(Cursors::iterator cursor);
-  void wake_waiters();
+  // Wakes those that the page serves, or without one, those at the place.
+  void wake_waiters(Revision place, const std::shared_ptr<const Page>& page);
 
   Services& services_;
   const std::string topic_;
@@ -63,8 +77,9 @@ class SharedFeed {
   Cursors cursors_;
   std::deque<Revision> queue_;          // places that wait for a cursor
   std::map<Revision, Error> failures_;  // since the last tick
-  std::map<const void*, std::function<void()>> waiters_;
+  std::map<const void*, Wait> waiters_;
   Instant used_at_;
+  PrefixBoard prefixes_;
 };
 
 }  // namespace paxledger::zeromq
