@@ -85,9 +85,8 @@ Result<TcpSocketFacts> find_tcp_socket(const SocketAddress& own, const SocketAdd
   if (reply.header.nlmsg_type != SOCK_DIAG_BY_FAMILY) return diag_failure(ENOENT);
   // Without such a connection, the kernel answers with a socket that listens at `own`.
   if (reply.body.id.idiag_dport != id.idiag_dport) return diag_failure(ENOENT);
-  // A socket that its process has closed has no inode, and may have the uid of root.
-  if (reply.body.idiag_inode == 0) return diag_failure(ENOTCONN);
-  return TcpSocketFacts{reply.body.idiag_uid, reply.body.idiag_inode, reply.body.idiag_rqueue};
+  return TcpSocketFacts{reply.body.idiag_uid, reply.body.idiag_inode, reply.body.idiag_rqueue,
+                        reply.body.idiag_wqueue};
 }
 
 std::optional<uid_t> owner_of_unix_peer(int connection) {
@@ -99,13 +98,18 @@ std::optional<uid_t> owner_of_unix_peer(int connection) {
 
 }  // namespace
 
-std::optional<TcpSocketFacts> tcp_socket_of_peer(int connection) {
+std::optional<TcpSocketFacts> open_or_closed_tcp_socket_of_peer(int connection) {
   SocketAddress here{.length = sizeof(sockaddr_storage)};
   SocketAddress there{.length = sizeof(sockaddr_storage)};
   if (::getsockname(connection, here.raw(), &here.length) != 0) return std::nullopt;
   if (::getpeername(connection, there.raw(), &there.length) != 0) return std::nullopt;
   const Result<TcpSocketFacts> socket = find_tcp_socket(there, here);
   return socket ? std::optional(*socket) : std::nullopt;
+}
+
+std::optional<TcpSocketFacts> tcp_socket_of_peer(int connection) {
+  const std::optional<TcpSocketFacts> socket = open_or_closed_tcp_socket_of_peer(connection);
+  return socket && !socket->is_closed() ? socket : std::nullopt;
 }
 
 std::optional<uid_t> owner_of_peer(int connection) {

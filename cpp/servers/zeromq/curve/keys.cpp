@@ -27,6 +27,13 @@ Key::~Key() {
   sodium_memzero(bytes_.data(), kBytes);
 }
 
+Key Key::draw() {
+  start_sodium();
+  Key key;
+  randombytes_buf(key.data(), kBytes);
+  return key;
+}
+
 std::optional<Key> Key::parse(const std::string& text) {
   const Key key(net::key_bytes(text));
   if (key == Key() || key.text() != text) return std::nullopt;
@@ -57,11 +64,9 @@ bool Keys::admit(const Key& peer) const {
   return peers.empty() || std::ranges::count(peers, peer) > 0;
 }
 
-std::string random_bytes(std::size_t count) {
-  start_sodium();
-  std::string bytes(count, '\0');
-  randombytes_buf(bytes.data(), count);
-  return bytes;
+zmtp::SocketType Keys::own_type() const {
+  invariant(server_type.has_value(), "only a client names its type first");
+  return counterpart_of(*server_type);
 }
 
 }  // namespace paxledger::curve

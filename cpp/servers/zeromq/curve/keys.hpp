@@ -24,6 +24,7 @@ class Key {
   Key& operator=(const Key&) = default;
   ~Key();
 
+  [[nodiscard]] static Key draw();
   // Returns nothing unless the text has 40 characters of Z85.
   [[nodiscard]] static std::optional<Key> parse(const std::string& text);
   // Returns those 40 characters. Call it only for a public key.
@@ -56,12 +57,19 @@ struct Keys {
   std::optional<zmtp::SocketType> server_type;
 
   [[nodiscard]] bool is_server() const { return !server_type; }
+  // Returns the type that the front names as a client. Precondition: it is one.
+  [[nodiscard]] zmtp::SocketType own_type() const;
   [[nodiscard]] bool admit(const Key& peer) const;
 
   bool operator==(const Keys&) const = default;
 };
 
-// Returns bytes from the system's generator.
-[[nodiscard]] std::string random_bytes(std::size_t count);
+// Bytes as libsodium takes them.
+[[nodiscard]] inline const std::uint8_t* unsigned_bytes(const char* bytes) {
+  return reinterpret_cast<const std::uint8_t*>(bytes);
+}
+[[nodiscard]] inline std::uint8_t* unsigned_bytes(char* bytes) {
+  return reinterpret_cast<std::uint8_t*>(bytes);
+}
 
 }  // namespace paxledger::curve

@@ -27,32 +27,33 @@ constexpr zmtp::Limits kDecoderLimits{
     .message_bytes = kv::kMessageBytesMax + (std::size_t{64} << 10),
     .frames = recipes::kFramesMax + 32};
 
-// A peer with CURVE or PLAIN hangs up when it sees NULL, before it has named its own mechanism. So
-// the front sends only its signature and version until it has the peer's whole greeting.
-constexpr std::size_t kGreetingVersionBytes = 11;
+std::unique_ptr<curve::Handshake> handshake_with(std::shared_ptr<const curve::Keys> keys) {
+  if (!keys) return nullptr;
+  return std::make_unique<curve::Handshake>(std::move(keys), curve::Secrets::draw());
+}
 
-std::string own_greeting() {
-  std::string greeting;
-  zmtp::append_greeting(greeting);
-  return greeting;
+bool has_unread_bytes(const os::Descriptor& socket) {
+  int count = 0;
+  ::ioctl(socket.get(), FIONREAD, &count);
+  return count > 0;
 }
 
 }  // namespace
 
 Connection::Connection(net::Loop& loop, Tally& tally, LargeInputs& large_inputs,
                        os::Descriptor socket, MakeRole make_role, std::function<void()> closed,
-                       std::shared_ptr<const curve::Keys> keys)
+                       std::shared_ptr<const curve::Keys> keys, const LinkWatch& link)
     : loop_(loop),
       tally_(tally),
       large_inputs_(large_inputs),
       socket_(std::move(socket)),
       make_role_(std::move(make_role)),
       closed_(std::move(closed)),
-      keys_(std::move(keys)),
       opened_at_(loop.now()),
-      decoder_(kDecoderLimits) {
+      session_(kDecoderLimits, handshake_with(std::move(keys)), output_),
+      link_(link) {
   tune_connection(socket_);
-  out() += own_greeting().substr(0, kGreetingVersionBytes);
+  wake();
 }
 
 Connection::~Connection() {
@@ -62,11 +63,7 @@ Connection::~Connection() {
 }
 
 std::size_t Connection::held_bytes() const {
-  return decoder_.held_bytes() + (role_ ? role_->held_bytes() : 0);
-}
-
-bool Connection::is_admitted_by(const curve::Keys* keys) const {
-  return keys == nullptr && !keys_;
+  return input_bytes() + (role_ ? role_->held_bytes() : 0);
 }
 
 void Connection::on_ready(net::Selector::Events events) {
@@ -96,18 +93,14 @@ bool Connection::read() {
   const ssize_t count = ::read(socket_.get(), buffer.data(), buffer.size());
   if (count < 0 && (errno == EAGAIN || errno == EINTR)) return false;
   if (count <= 0) {
-    if (decoder_.is_inside_message()) tally_.refuse(MessageRefusal::incomplete);
-    close();
+    if (count < 0) link_.note_error(errno);
+    on_end_of_input();
     return false;
   }
   read_at_ = loop_.now();
-  std::string_view bytes(buffer.data(), static_cast<std::size_t>(count));
+  std::span<char> bytes(buffer.data(), static_cast<std::size_t>(count));
   while (is_open()) {
-    const zmtp::Event event = decoder_.next(bytes);
-    if (!has_greeted_ && decoder_.has_greeting()) {
-      has_greeted_ = true;
-      out() += own_greeting().substr(kGreetingVersionBytes);
-    }
+    const zmtp::Event event = session_.next(bytes);
     if (event == zmtp::Event::none) break;
     handle(event);
   }
@@ -116,54 +109,38 @@ bool Connection::read() {
   return is_open();
 }
 
+void Connection::on_end_of_input() {
+  if (session_.is_inside_message()) tally_.refuse(MessageRefusal::incomplete);
+  if (link_.has_timed_out()) return give_up_link();
+  if (const auto refusal = session_.refusal_by_peer()) return refuse(refusal->reason, refusal->why);
+  close();
+}
+
 void Connection::handle(zmtp::Event event) {
+  const zmtp::Decoder& decoder = session_.decoder();
   switch (event) {
     case zmtp::Event::ready:
       return complete_handshake();
     case zmtp::Event::ping:
-      return answer_ping(decoder_.data());
+      heartbeats_.on_ping(decoder.data(), decoder.time_to_live());
+      return wake();
     case zmtp::Event::failed:
-      return refuse_bytes();
+      return refuse(session_.refusal().reason, session_.refusal().why);
     default:
-      return role_->on_event(event, decoder_);
+      return role_->on_event(event, decoder);
   }
 }
 
 void Connection::complete_handshake() {
-  if (keys_) return refuse(PeerRefusal::mechanism, "the entry takes only sockets with CURVE");
-  zmtp::append_ready(out(), zmtp::counterpart_of(peer().type));
+  session_.accept();
+  link_.begin(socket_, peer().type);
   role_ = make_role_(*this);
   invariant(role_ || !is_open(), "a peer gets a role, or is refused");
 }
 
-void Connection::answer_ping(std::string_view context) {
-  has_heartbeats_ = true;
-  if (!is_inside_output_ && output_.size() < kPongBacklogMax) zmtp::append_pong(out(), context);
-}
-
-void Connection::refuse_bytes() {
-  const std::string detail = printable(decoder_.data());
-  switch (decoder_.failure()) {
-    case zmtp::Failure::mechanism:
-      return refuse(PeerRefusal::mechanism, "the program uses " + detail +
-                                                ", but the front takes only sockets without keys "
-                                                "or passwords (NULL)");
-    case zmtp::Failure::socket_type:
-      return refuse(PeerRefusal::socket_type,
-                    "a " + detail + " socket is not served; use PUB, SUB, PUSH, PULL, REQ or REP");
-    case zmtp::Failure::refused:
-      return refuse(PeerRefusal::not_zmtp, "the program has refused the front: " + detail);
-    case zmtp::Failure::old_version:
-      return refuse(PeerRefusal::not_zmtp, "the program speaks ZMTP 2; use libzmq 4 or later");
-    case zmtp::Failure::malformed:
-      return refuse(PeerRefusal::not_zmtp, "the program has sent bytes that ZMTP 3 does not allow");
-    default:
-      return refuse(PeerRefusal::not_zmtp, "the program does not speak ZMTP 3");
-  }
-}
-
 void Connection::resume() {
   if (!is_paused_ || !may_read()) return;
+  heartbeats_.on_resume(loop_.now() - read_at_, loop_.now());
   resumed_at_ = loop_.now();
   is_paused_ = false;
   wake();
@@ -182,8 +159,8 @@ void Connection::send(SharedBytes bytes) {
 }
 
 void Connection::send_part(std::string_view messages, std::size_t offset, std::size_t count) {
-  out() += messages.substr(offset, count);
-  is_inside_output_ = offset + count < messages.size();
+  wake();
+  output_.append_part(messages, offset, count);
 }
 
 void Connection::wake() {
@@ -191,11 +168,19 @@ void Connection::wake() {
   loop_.at_flush(callbacks_.guarded([this] { flush(); }));
 }
 
+void Connection::answer_pings() {
+  if (!heartbeats_.owes_pongs() || !can_write() || output_.is_inside_message()) return;
+  const std::string pongs = heartbeats_.take_pongs(socket_.get(), read_at_, loop_.now());
+  if (output_.size() < kPongBacklogMax) output_.tail() += pongs;
+}
+
 void Connection::flush() {
   is_flush_due_ = false;
+  answer_pings();
   if (can_write() && output_.empty() && role_) role_->on_output_empty();
   if (can_write() && !output_.empty()) {
     can_write_ = output_.write_to(socket_.get());
+    if (!can_write_) link_.note_error(errno);
     if (can_write_ && output_.empty() && role_) role_->on_output_empty();
   }
   if (!is_open()) return;
@@ -222,13 +207,11 @@ void Connection::shut_in_gap() {
 // silent.
 bool Connection::is_in_gap() const {
   const Duration silence = loop_.now() - read_at_;
-  return !decoder_.is_inside_message() && (silence == Duration::zero() || silence >= kIdleAfter);
+  return !session_.is_inside_message() && (silence == Duration::zero() || silence >= kIdleAfter);
 }
 
 void Connection::shut_if_quiet() {
-  int waiting_bytes = 0;
-  ::ioctl(socket_.get(), FIONREAD, &waiting_bytes);
-  const bool is_quiet = waiting_bytes == 0 && (!waits_for_gap_ || is_in_gap());
+  const bool is_quiet = !has_unread_bytes(socket_) && (!waits_for_gap_ || is_in_gap());
   if (!is_quiet && !is_paused_) return;
   ::shutdown(socket_.get(), SHUT_WR);
   shut_at_ = loop_.now();
@@ -255,16 +238,40 @@ void Connection::update_watch() {
 
 void Connection::tick() {
   if (!is_open()) return;
-  if (!role_) {
-    if (loop_.now() - opened_at_ < kHandshakeTimeMax) return;
-    return refuse(PeerRefusal::no_greeting, "the program has sent no greeting within 10 s");
+  if (!role_) return check_handshake_time();
+  const Instant now = loop_.now();
+  if (link_.must_give_up(socket_, wants_shut_, now)) return give_up_link();
+  if (has_outlived_ping()) {
+    reset_at_close(socket_);
+    return refuse(PeerRefusal::heartbeat,
+                  "the program has been silent for longer than its own ZMQ_HEARTBEAT_TTL");
   }
-  // The PINGs of a paused sender are not read. It would hang up if it heard nothing.
-  if (is_paused_ && has_heartbeats_ && output_.empty() && !is_inside_output_)
-    zmtp::append_pong(out(), {});
-  if (wants_shut_ && can_write_) wake();
   resume();
-  role_->tick(loop_.now());
+  if (is_paused_ && can_write_ && output_.empty())
+    heartbeats_.keep_alive(socket_.get(), session_, now);
+  if (can_write_ && (wants_shut_ || heartbeats_.owes_pongs())) wake();
+  role_->tick(now);
+}
+
+void Connection::check_handshake_time() {
+  if (loop_.now() - opened_at_ < kHandshakeTimeMax) return;
+  if (!peer_address_of(socket_)) return close();  // The front has dialed, and nothing has answered.
+  refuse(PeerRefusal::no_greeting,
+         "the program has sent no greeting within 10 s" + session_.advice_for_silence());
+}
+
+// Only the time in which the front has been reading counts. Unread bytes show that the front itself
+// has stood still.
+bool Connection::has_outlived_ping() const {
+  const Duration silence = loop_.now() - std::max(read_at_, resumed_at_);
+  return !is_paused_ && heartbeats_.has_expired(silence) && !has_unread_bytes(socket_);
+}
+
+void Connection::give_up_link() {
+  ++tally_.counters.lost_links;
+  tally_.warn("link", "gave up a " + std::string(to_string(peer().type)) +
+                          " socket, because its machine does not answer");
+  link_.give_up(release_socket());
 }
 
 void Connection::refuse(PeerRefusal reason, const std::string& why) {
@@ -288,11 +295,14 @@ void Connection::reset() {
 }
 
 void Connection::close() {
-  if (!is_open()) return;
+  if (is_open()) release_socket().reset();
+}
+
+os::Descriptor Connection::release_socket() {
   if (std::exchange(watched_, 0) != 0) loop_.unwatch(socket_.get());
-  socket_ = {};
   output_.clear();
   loop_.defer(callbacks_.guarded(closed_));
+  return std::exchange(socket_, {});
 }
 
 }  // namespace paxledger::zeromq

@@ -1,5 +1,6 @@
 #include "servers/zeromq/sockets/dialer.hpp"
 
+#include <algorithm>
 #include <array>
 
 #include "base/os/input_file.hpp"
@@ -40,6 +41,7 @@ void Dialer::tick() {
   keep_lock();
   if (may_dial_ && !has_lock_) check_holder();
   dial();
+  follow_name();
 }
 
 void Dialer::keep_lock() {
@@ -76,37 +78,48 @@ void Dialer::check_holder() {
 }
 
 void Dialer::dial() {
-  if (!may_dial_ || has_socket_ || is_stopped_) return;
+  if (!may_dial_ || socket_ || is_stopped_) return;
   const std::optional<net::SocketAddress> address = next_address();
   if (!address) return;
   os::Descriptor socket = begin_connect(*address);
   if (!socket.is_open()) return;
-  has_socket_ = true;
+  socket_ = socket.get();
   dialed_(std::move(socket));
 }
 
-// A name is looked up again when all its addresses were tried, at most once a second.
-std::optional<net::SocketAddress> Dialer::next_address() {
-  if (address_.is_ipc()) return ipc_address(address_.ipc_path);
-  if (!address_.tcp.is_name()) return net::SocketAddress::of(address_.tcp);
+// A silent connection may be kept for weeks, but the program may now be on another machine.
+void Dialer::follow_name() {
+  if (!socket_ || address_.is_ipc() || !address_.tcp.is_name()) return;
+  if (link_state_of(*socket_) != LinkState::silent) return;
+  const std::vector<net::Address> found = look_up();
+  if (!found.empty() && std::ranges::count(found, dialed_address_) == 0) displaced_();
+}
 
-  if (untried_.empty() && !lookup_ && services_.loop.now() >= lookup_at_) {
+// Returns the addresses of the name when a lookup has ended. It begins at most one a second.
+std::vector<net::Address> Dialer::look_up() {
+  if (!lookup_ && services_.loop.now() >= lookup_at_) {
     lookup_at_ = services_.loop.now() + std::chrono::seconds(1);
     Result<net::Lookup> started = net::Lookup::start(net::resolve, address_.tcp);
     if (started) lookup_.emplace(std::move(*started));
   }
-  if (const auto found = lookup_ ? lookup_->take() : std::nullopt) {
-    lookup_.reset();
-    if (found->ok()) {
-      untried_.assign(found->value().rbegin(), found->value().rend());
-    } else {
-      tally_.warn("lookup", found->error().message);
-    }
-  }
+  const auto found = lookup_ ? lookup_->take() : std::nullopt;
+  if (!found) return {};
+  lookup_.reset();
+  if (found->ok()) return found->value();
+  tally_.warn("lookup", found->error().message);
+  return {};
+}
+
+// A name is looked up again when all its addresses were tried.
+std::optional<net::SocketAddress> Dialer::next_address() {
+  if (address_.is_ipc()) return ipc_address(address_.ipc_path);
+  if (!address_.tcp.is_name()) return net::SocketAddress::of(address_.tcp);
+
+  if (untried_.empty()) untried_ = look_up();
   if (untried_.empty()) return std::nullopt;
-  const net::Address next = untried_.back();
-  untried_.pop_back();
-  return net::SocketAddress::of(next);
+  dialed_address_ = untried_.front();
+  untried_.erase(untried_.begin());
+  return net::SocketAddress::of(dialed_address_);
 }
 
 }  // namespace paxledger::zeromq

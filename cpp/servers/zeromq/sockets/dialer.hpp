@@ -23,7 +23,7 @@ class Dialer {
 
   void tick();
   // The socket that was dialed last has closed.
-  void note_closed() { has_socket_ = false; }
+  void note_closed() { socket_.reset(); }
   // Makes no further connections, and keeps the lock.
   void stop() { is_stopped_ = true; }
   void release_lock();
@@ -34,6 +34,8 @@ class Dialer {
   void keep_lock();
   void check_holder();
   void dial();
+  void follow_name();
+  [[nodiscard]] std::vector<net::Address> look_up();
   [[nodiscard]] std::optional<net::SocketAddress> next_address();
 
   Services& services_;
@@ -48,8 +50,9 @@ class Dialer {
   bool has_lock_ = false;
   bool may_dial_ = false;  // This front was the last known holder of the lock.
   bool is_checking_ = false;
-  bool has_socket_ = false;
   bool is_stopped_ = false;
+  std::optional<int> socket_;    // of the connection, only for questions to the kernel
+  net::Address dialed_address_;  // set if the host is a name
 
   std::optional<net::Lookup> lookup_;
   std::vector<net::Address> untried_;  // what the last lookup has found

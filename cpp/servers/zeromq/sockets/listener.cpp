@@ -1,11 +1,16 @@
 #include "servers/zeromq/sockets/listener.hpp"
 
+#include <ifaddrs.h>
 #include <netinet/in.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <system_error>
+#include <vector>
 
+#include "base/text.hpp"
 #include "base/try.hpp"
 #include "servers/zeromq/sockets/stream_socket.hpp"
 
@@ -24,6 +29,38 @@ bool is_stale(const net::SocketAddress& address) {
   return ::connect(probe.get(), address.raw(), address.length) != 0 && errno == ECONNREFUSED;
 }
 
+// Returns the IP addresses of the interface, or nothing if there is no such interface. The settings
+// have the name in lower case.
+std::optional<std::vector<net::Address>> addresses_of_interface(const std::string& name) {
+  ifaddrs* first = nullptr;
+  if (::getifaddrs(&first) != 0) return std::nullopt;
+  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owner(first, ::freeifaddrs);
+  std::optional<std::vector<net::Address>> found;
+  for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
+    if (lower_ascii(each->ifa_name) != name) continue;
+    if (!found) found.emplace();
+    const int family = each->ifa_addr != nullptr ? each->ifa_addr->sa_family : AF_UNSPEC;
+    if (family != AF_INET && family != AF_INET6) continue;
+    net::SocketAddress address;
+    address.length = family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
+    std::memcpy(&address.storage, each->ifa_addr, address.length);
+    const net::Address ip = address.address();
+    if (!ip.host.starts_with("fe80:")) found->push_back(ip);
+  }
+  return found;
+}
+
+// As for zmq_bind, an interface comes before a host of the same name, and IPv4 before IPv6.
+Result<net::Address> address_for_name(const net::Address& named) {
+  const auto addresses = addresses_of_interface(named.host);
+  if (!addresses) return net::resolve_local(named);
+  if (addresses->empty()) {
+    return Error{ErrorCode::io,
+                 "cannot listen: the interface " + named.host + " has no IP address"};
+  }
+  return net::Address{std::ranges::min(*addresses, {}, &net::Address::is_ipv6).host, named.port};
+}
+
 }  // namespace
 
 Result<void> Listener::open(bool has_predecessor) {
@@ -36,7 +73,7 @@ Result<void> Listener::open(bool has_predecessor) {
 Result<void> Listener::open_tcp(bool has_predecessor) {
   net::Address local = address_.tcp;
   if (local.is_name()) {
-    ASSIGN_OR_RETURN(resolved, net::resolve_local(local));
+    ASSIGN_OR_RETURN(resolved, address_for_name(local));
     local = resolved;
   }
   const std::optional<net::SocketAddress> address = net::SocketAddress::of(local);

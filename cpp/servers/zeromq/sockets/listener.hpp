@@ -28,7 +28,8 @@ class Listener final : private net::Loop::Watcher {
   Listener& operator=(const Listener&) = delete;
   ~Listener() override { close(); }
 
-  // Waits for the name server if the host is a name. Errors: io.
+  // The host may be the name of an interface. For any other name, it waits for the name server.
+  // Errors: io.
   [[nodiscard]] Result<void> open(bool has_predecessor);
   void tick();
   void close();

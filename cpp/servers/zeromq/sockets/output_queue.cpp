@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cerrno>
+#include <utility>
 
 namespace paxledger::zeromq {
 
@@ -11,6 +12,21 @@ void OutputQueue::append(SharedBytes bytes) {
   close_tail();
   chunk_bytes_ += bytes.size();
   if (!bytes.empty()) chunks_.push_back(std::move(bytes));
+}
+
+SharedBytes OutputQueue::take_front() {
+  if (chunks_.empty()) close_tail();
+  if (chunks_.empty()) return {};
+  SharedBytes first = std::move(chunks_.front());
+  chunks_.pop_front();
+  chunk_bytes_ -= first.size();
+  return first;
+}
+
+void OutputQueue::clear() {
+  chunks_.clear();
+  chunk_bytes_ = 0;
+  std::string().swap(tail_);
 }
 
 void OutputQueue::close_tail() {

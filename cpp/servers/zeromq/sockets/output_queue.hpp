@@ -13,10 +13,12 @@ class OutputQueue {
   // Returns the string to which bytes are appended.
   [[nodiscard]] std::string& tail() { return tail_; }
   void append(SharedBytes bytes);
+  // Removes the first run of bytes. It is empty only if the queue is.
+  [[nodiscard]] SharedBytes take_front();
 
   // Writes as much as the socket takes. Returns false if the socket is broken.
   [[nodiscard]] bool write_to(int socket);
-  void clear() { *this = {}; }
+  void clear();
 
   [[nodiscard]] std::size_t size() const { return chunk_bytes_ + tail_.size(); }
   [[nodiscard]] bool empty() const { return size() == 0; }

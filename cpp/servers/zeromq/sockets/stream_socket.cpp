@@ -4,11 +4,19 @@
 #include <netinet/tcp.h>
 #include <sys/un.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 
 namespace paxledger::zeromq {
 namespace {
+
+constexpr auto kSilentAfter = std::chrono::seconds(45);
+constexpr int kProbeAfterSeconds = 20;
+constexpr int kProbeEverySeconds = 5;
+constexpr int kKeepThroughOutageMs = 20 * 24 * 3600 * 1000;  // near the most that the kernel takes
+constexpr int kRetransmitTimeoutMaxOption = 44;  // TCP_RTO_MAX_MS, which older headers lack
 
 // If nothing listens at a local port, the system may choose that very port as the source.
 bool is_connected_to_itself(const os::Descriptor& socket, const net::SocketAddress& target) {
@@ -63,9 +71,36 @@ void reset_at_close(const os::Descriptor& socket) {
 void tune_connection(const os::Descriptor& socket) {
   set_option(socket, IPPROTO_TCP, TCP_NODELAY, 1);
   set_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
-  set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, 30);
-  set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, 5);
-  set_option(socket, IPPROTO_TCP, TCP_KEEPCNT, 6);
+  set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, kProbeAfterSeconds);
+  set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, kProbeEverySeconds);
+  // It replaces the limits on the number of keepalives and of retransmissions.
+  set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, kKeepThroughOutageMs);
+}
+
+void probe_often(const os::Descriptor& socket) {
+  set_option(socket, IPPROTO_TCP, kRetransmitTimeoutMaxOption, kProbeEverySeconds * 1000);
+}
+
+std::optional<net::SocketAddress> peer_address_of(const os::Descriptor& socket) {
+  net::SocketAddress peer{.length = sizeof(sockaddr_storage)};
+  if (::getpeername(socket.get(), peer.raw(), &peer.length) != 0) return std::nullopt;
+  return peer;
+}
+
+bool is_reset(int number) {
+  return number == ECONNRESET || number == EPIPE;
+}
+
+LinkState link_state_of(int socket) {
+  tcp_info info{};
+  socklen_t length = sizeof(info);
+  if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &length) != 0) return LinkState::answers;
+  if (info.tcpi_state == TCP_CLOSE) return LinkState::ended;
+  const std::chrono::milliseconds silence(
+      std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv));
+  if (silence < kSilentAfter) return LinkState::answers;
+  const bool has_missed_two = std::max(info.tcpi_probes, info.tcpi_retransmits) >= 2;
+  return has_missed_two ? LinkState::silent : LinkState::unasked;
 }
 
 }  // namespace paxledger::zeromq

@@ -1,6 +1,8 @@
 // Makes the sockets of tcp:// and ipc:// addresses. None of them blocks.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/os/descriptor.hpp"
@@ -21,7 +23,25 @@ void set_option(const os::Descriptor& socket, int level, int name, int value);
 void hold_output_for_fin(const os::Descriptor& socket);
 // Lets the close send RST instead of FIN.
 void reset_at_close(const os::Descriptor& socket);
-// Sends small messages at once, and notices a machine that has gone within a minute.
+// Sends small messages at once, and probes an idle peer. The kernel keeps the connection through an
+// outage for as long as it can.
 void tune_connection(const os::Descriptor& socket);
+// Also probes a peer whose window is full every few seconds, and not every two minutes. It has no
+// effect before Linux 6.15.
+void probe_often(const os::Descriptor& socket);
+
+// Returns nothing unless the socket is connected.
+[[nodiscard]] std::optional<net::SocketAddress> peer_address_of(const os::Descriptor& socket);
+// Returns whether this errno says that the peer has ended the connection.
+[[nodiscard]] bool is_reset(int number);
+
+// What the kernel hears of the peer's machine.
+enum class LinkState : std::uint8_t {
+  answers,  // It has sent something within the last 45 s. So does each peer of ipc.
+  unasked,  // It has not, but it has not missed two probes either.
+  silent,
+  ended,  // The kernel no longer has the connection.
+};
+[[nodiscard]] LinkState link_state_of(int socket);
 
 }  // namespace paxledger::zeromq

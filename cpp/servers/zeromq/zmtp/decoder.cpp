@@ -22,12 +22,6 @@ std::uint8_t byte_at(std::string_view bytes, std::size_t at) {
   return static_cast<std::uint8_t>(bytes[at]);
 }
 
-std::uint64_t big_endian(std::string_view bytes) {
-  std::uint64_t number = 0;
-  for (const char byte : bytes) number = number << 8 | static_cast<std::uint8_t>(byte);
-  return number;
-}
-
 std::string_view take_up_to(std::string_view& bytes, std::uint64_t count) {
   const std::string_view taken = bytes.substr(0, count);
   bytes.remove_prefix(taken.size());
@@ -40,10 +34,6 @@ std::optional<std::string_view> take_sized(std::string_view& bytes, std::size_t 
   const std::uint64_t size = big_endian(take_up_to(bytes, size_bytes));
   if (bytes.size() < size) return std::nullopt;
   return take_up_to(bytes, size);
-}
-
-std::size_t header_bytes_of(std::string_view header) {
-  return (byte_at(header, 0) & kLongFlag) != 0 ? 9 : 2;
 }
 
 void empty_buffer(std::string& buffer) {
@@ -105,7 +95,7 @@ Event Decoder::read_greeting(std::string_view& bytes) {
 
   std::string_view mechanism = greeting.substr(kMechanismAt, kMechanismBytes);
   mechanism = mechanism.substr(0, mechanism.find_last_not_of('\0') + 1);
-  if (mechanism != "NULL") return fail(Failure::mechanism, mechanism);
+  if (mechanism != to_string(mechanism_)) return fail(Failure::mechanism, mechanism);
   peer_.has_commands = byte_at(greeting, kMajorAt) > 3 || byte_at(greeting, kMinorAt) > 0;
   header_.clear();
   state_ = State::header;
@@ -113,7 +103,7 @@ Event Decoder::read_greeting(std::string_view& bytes) {
 }
 
 Event Decoder::read_header(std::string_view& bytes) {
-  const std::size_t header_bytes = header_bytes_of(header_.empty() ? bytes : header_);
+  const std::size_t header_bytes = header_bytes_of(header_.empty() ? bytes[0] : header_[0]);
   std::string_view header = take_up_to(bytes, header_bytes - header_.size());
   if (header.size() < header_bytes) header = header_.append(header);
   if (header.size() < header_bytes) return Event::none;
@@ -177,11 +167,17 @@ Event Decoder::end_command() {
   const std::optional<std::string_view> name = take_sized(data, 1);
   if (!name) return fail(Failure::malformed);
   if (name == "ERROR") return fail(Failure::refused, take_sized(data, 1).value_or(""));
-  if (!is_ready_) return name == "READY" ? read_ready(data) : fail(Failure::malformed);
+  if (!is_ready_ && mechanism_ == Mechanism::curve) {
+    data_ = command_;
+    return Event::handshake;
+  }
+  if (!is_ready_) return name == "READY" ? take_metadata(data) : fail(Failure::malformed);
 
   if (name == "PING") {
     constexpr std::size_t kTimeToLiveBytes = 2;
     if (data.size() < kTimeToLiveBytes) return fail(Failure::malformed);
+    const std::uint64_t tenths = big_endian(data.substr(0, kTimeToLiveBytes));
+    time_to_live_ = std::chrono::milliseconds(100 * tenths);
     data_ = data.substr(kTimeToLiveBytes, kContextBytesMax);
     return Event::ping;
   }
@@ -197,11 +193,11 @@ Event Decoder::end_command() {
   return Event::none;
 }
 
-Event Decoder::read_ready(std::string_view properties) {
+Event Decoder::take_metadata(std::string_view metadata) {
   std::optional<std::string_view> type_name;
-  while (!properties.empty()) {
-    const auto name = take_sized(properties, 1);
-    const auto value = name ? take_sized(properties, 4) : std::nullopt;
+  while (!metadata.empty()) {
+    const auto name = take_sized(metadata, 1);
+    const auto value = name ? take_sized(metadata, 4) : std::nullopt;
     if (!name || !value) return fail(Failure::malformed);
     if (lower_ascii(*name) == "socket-type") type_name = value;
     if (lower_ascii(*name) == "identity") peer_.routing_id = *value;

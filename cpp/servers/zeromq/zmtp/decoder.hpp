@@ -6,13 +6,15 @@
 //
 // Invariants:
 //  1. The events do not depend on how the bytes are cut into pieces.
-//  2. The first event is `ready` or `failed`. After `failed`, it ignores all bytes.
+//  2. The first event is `ready` or `failed`, except for those of a CURVE handshake. After
+//     `failed`, it ignores all bytes.
 //  3. It keeps at most Limits::message_bytes of a message, and Limits::command_bytes of a command.
 //  4. A message is reported only when its last byte has arrived.
 #pragma once
 
 #include <vector>
 
+#include "base/time.hpp"
 #include "servers/zeromq/zmtp/protocol.hpp"
 
 namespace paxledger::zmtp {
@@ -30,16 +32,17 @@ enum class Event : std::uint8_t {
   too_large,  // A message was skipped. frames() has those that came before it passed a limit.
   subscribe,  // data() is the prefix. Only SUB and XSUB have this and the next one.
   cancel,     // data() is the prefix.
-  ping,       // data() is the context.
+  ping,       // data() is the context. See also time_to_live().
   pong,       // data() is the context.
   failed,     // See failure().
+  handshake,  // With CURVE, a command before take_metadata(). data() has it with its name.
 };
 
 enum class Failure : std::uint8_t {
   none,
   not_zmtp,     // another protocol, or ZMTP 1
   old_version,  // ZMTP 2
-  mechanism,    // data() is its name, such as "CURVE".
+  mechanism,    // not the expected one; data() is its name, such as "PLAIN".
   socket_type,  // data() is a name that SocketType does not have.
   refused,      // The peer has sent ERROR, and data() is its reason.
   malformed,
@@ -53,15 +56,21 @@ struct Peer {
 
 class Decoder {
  public:
-  explicit Decoder(const Limits& limits = {}) : limits_(limits) {}
+  explicit Decoder(const Limits& limits = {}, Mechanism mechanism = Mechanism::null)
+      : limits_(limits), mechanism_(mechanism) {}
 
   // Removes bytes from the front of `bytes`, up to the end of the next event.
   [[nodiscard]] Event next(std::string_view& bytes);
+  // Ends a CURVE handshake, and gives `ready` or `failed`. Later bytes must be decrypted.
+  [[nodiscard]] Event take_metadata(std::string_view metadata);
 
   // The parts of the last event are valid until the next call, and may point into `bytes`.
   [[nodiscard]] Frames frames() const { return frames_; }
   [[nodiscard]] std::string_view data() const { return data_; }
+  // Returns for how long the peer may be silent after its last PING; zero if without a limit.
+  [[nodiscard]] Duration time_to_live() const { return time_to_live_; }
 
+  [[nodiscard]] Mechanism mechanism() const { return mechanism_; }
   [[nodiscard]] bool has_greeting() const { return state_ != State::greeting; }
   [[nodiscard]] const Peer& peer() const { return peer_; }
   [[nodiscard]] Failure failure() const { return failure_; }
@@ -79,7 +88,6 @@ class Decoder {
   Event end_frame();
   Event end_message();
   Event end_command();
-  Event read_ready(std::string_view properties);
   Event fail(Failure failure, std::string_view data = {});
   void forget_reported();
 
@@ -89,6 +97,7 @@ class Decoder {
   }
 
   Limits limits_;
+  Mechanism mechanism_;
   State state_ = State::greeting;
   Failure failure_ = Failure::none;
   bool is_ready_ = false;
@@ -106,6 +115,7 @@ class Decoder {
 
   std::vector<std::string_view> frames_;
   std::string_view data_;
+  Duration time_to_live_{};
 };
 
 }  // namespace paxledger::zmtp

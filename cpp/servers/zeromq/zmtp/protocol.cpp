@@ -12,6 +12,14 @@ namespace {
 constexpr std::array<std::string_view, 11> kTypeNames = {
     "PUB", "XPUB", "PUSH", "REQ", "DEALER", "SUB", "XSUB", "PULL", "REP", "ROUTER", "PAIR"};
 
+}  // namespace
+
+std::uint64_t big_endian(std::string_view bytes) {
+  std::uint64_t number = 0;
+  for (const char byte : bytes) number = number << 8 | static_cast<std::uint8_t>(byte);
+  return number;
+}
+
 void append_frame_header(std::string& out, std::uint8_t flags, std::uint64_t size) {
   const bool is_long = size > UINT8_MAX;
   std::array<char, 9> header{};
@@ -26,8 +34,6 @@ void append_command(std::string& out, std::string_view name, std::string_view da
   out += static_cast<char>(name.size());
   out.append(name).append(data);
 }
-
-}  // namespace
 
 std::string_view to_string(SocketType type) {
   return kTypeNames.at(static_cast<std::size_t>(type));
@@ -63,20 +69,30 @@ SocketType counterpart_of(SocketType type) {
   return SocketType::pair;
 }
 
-void append_greeting(std::string& out) {
+std::string_view to_string(Mechanism mechanism) {
+  return mechanism == Mechanism::curve ? "CURVE" : "NULL";
+}
+
+void append_greeting(std::string& out, Mechanism mechanism, bool as_server) {
+  constexpr std::size_t kAsServerAt = 32;
   const std::size_t start = out.size();
   out += '\xFF';
   out.append(8, '\0');
-  out += "\x7F\x03\x01NULL";
+  out.append("\x7F\x03\x01").append(to_string(mechanism));
   out.resize(start + kGreetingBytes, '\0');
+  out[start + kAsServerAt] = as_server ? '\1' : '\0';
+}
+
+std::string metadata_of(SocketType own_type) {
+  const std::string_view type = to_string(own_type);
+  std::string metadata = "\x0BSocket-Type";
+  metadata.append(3, '\0');
+  metadata += static_cast<char>(type.size());
+  return metadata.append(type);
 }
 
 void append_ready(std::string& out, SocketType own_type) {
-  const std::string_view type = to_string(own_type);
-  std::string properties = "\x0BSocket-Type";
-  properties.append(3, '\0');
-  properties += static_cast<char>(type.size());
-  append_command(out, "READY", properties.append(type));
+  append_command(out, "READY", metadata_of(own_type));
 }
 
 void append_frame(std::string& out, std::string_view body, bool has_more) {
