@@ -5,8 +5,10 @@ from __future__ import annotations
 import contextlib
 import itertools
 import json
+import signal
 import socket
 import struct
+import zlib
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -26,20 +28,45 @@ _serials = itertools.count(1)
 class Front(Server):
     """`paxledger zeromq` for some entries, each of which may leave out its topic and address."""
 
-    def __init__(self, cluster: Cluster, ports: PortBlock, *entries: dict[str, Any]) -> None:
+    def __init__(
+        self, cluster: Cluster, ports: PortBlock, *entries: dict[str, Any], journal_size: str = ""
+    ) -> None:
         serial = next(_serials)
         super().__init__(f"front {serial}", cluster.root / f"front-{serial}.log")
         self.cluster = cluster
-        self.entries = [{"topic": f"topic-{serial}", **entry} for entry in entries or [{}]]
-        for entry in self.entries:
-            if "connect" not in entry:
-                entry.setdefault("bind", f"tcp://127.0.0.1:{ports.take()}")
-        self.topic = self.entries[0]["topic"]
-        self.addresses = [entry.get("bind") or entry["connect"] for entry in self.entries]
-        self.address = self.addresses[0]
+        self.ports = ports
         self.port = ports.take()
         self.config = cluster.root / f"front-{serial}.yaml"
-        self.config.write_text(f"{cluster.config.read_text()}zeromq: {json.dumps(self.entries)}\n")
+        self.topic = (entries[0] if entries else {}).get("topic", f"topic-{serial}")
+        self.default_topic = f"topic-{serial}"
+        # The fronts of one test share their journals, and those of others do not.
+        self.journal = cluster.root / f"journal-{zlib.crc32(str(self.topic).encode()):x}"
+        self.journal_size = journal_size
+        self.edit(*entries or [{}])
+
+    def edit(self, *entries: dict[str, Any], settings: str = "") -> Front:
+        """Writes the file, with the present settings of the cluster."""
+        self.entries = [{"topic": self.default_topic, **entry} for entry in entries]
+        for entry in self.entries:
+            if "connect" not in entry and "bind" not in entry:
+                entry["bind"] = f"tcp://127.0.0.1:{self.ports.take()}"
+        self.addresses = [entry.get("bind") or entry["connect"] for entry in self.entries]
+        self.address = self.addresses[0] if entries else ""
+        journal = {"dir": str(self.journal)}
+        if self.journal_size:
+            journal["size"] = self.journal_size
+        self.config.write_text(
+            f"{self.cluster.config.read_text()}zeromq: {json.dumps(self.entries)}\n"
+            f"zeromq_journal: {json.dumps(journal)}\n{settings}"
+        )
+        return self
+
+    def reload(self) -> str:
+        """Sends SIGHUP, and returns why the front has kept its old settings, or an empty text."""
+        before = self.status()["reloads"]
+        self.process.send_signal(signal.SIGHUP)
+        wait_until("the front has reloaded", lambda: self.status()["reloads"] > before, 30)
+        return self.status()["reload_problem"]
 
     def begin(self, *flags: str, wrapper: tuple[str, ...] = ()) -> Front:
         """Starts the process, and does not wait for it."""
@@ -174,8 +201,10 @@ class Bus:
         self.fronts: list[Front] = []
         self._sockets: list[Any] = []
 
-    def front(self, *entries: dict[str, Any], cluster: Cluster | None = None) -> Front:
-        self.fronts.append(Front(cluster or self.cluster, self.ports, *entries))
+    def front(
+        self, *entries: dict[str, Any], cluster: Cluster | None = None, **options: Any
+    ) -> Front:
+        self.fronts.append(Front(cluster or self.cluster, self.ports, *entries, **options))
         return self.fronts[-1]
 
     def socket(self, kind: int, **options: Any) -> zmq.Socket:

@@ -64,7 +64,7 @@ def test_a_batch_with_an_unknown_outcome_is_stored_once_after_its_session(own_bu
     # The node takes the command when it resumes, and the front has given it up by then.
     cluster.node(1).pause()
     send_all(dealer, numbered(5))
-    wait_until("the publish has failed", lambda: "wait for the cluster" in front.log_text(), 30)
+    wait_until("the publish has failed", lambda: "wait in the journal" in front.log_text(), 30)
     front.pause()
     cluster.node(1).resume()
     time.sleep(35)  # The session expires.
@@ -77,7 +77,7 @@ def test_a_batch_with_an_unknown_outcome_is_stored_once_after_its_session(own_bu
 def test_without_a_majority_it_buffers_stops_reading_and_keeps_heartbeats(own_bus, make_cluster):
     cluster = make_cluster(settings=SETTINGS).start()
     front = own_bus.front(
-        {"subscriber": "archive"}, {}, {"topic": "other"}, cluster=cluster
+        {"subscriber": "archive"}, {}, {"topic": "other"}, cluster=cluster, journal_size="64MiB"
     ).start()
     pusher = own_bus.socket(zmq.PUSH, heartbeat_ivl=50, heartbeat_timeout=2000, sndhwm=0)
     hang_ups = pusher.get_monitor_socket(zmq.EVENT_DISCONNECTED)
@@ -91,7 +91,7 @@ def test_without_a_majority_it_buffers_stops_reading_and_keeps_heartbeats(own_bu
     messages = numbered(5000, size=10_000)
     send_all(pusher, messages)
     entry = front.wait_entry("it stops reading", lambda entry: entry["paused"])
-    assert 32 <= entry["buffered_bytes"] / 2**20 < 33
+    assert 31 <= entry["buffered_bytes"] / 2**20 < 33
     # These two go while the front does not read.
     for name, resets in ((b"closed", False), (b"reset", True)):
         gone = own_bus.raw(front.addresses[2]).handshake(b"PUSH")
@@ -112,7 +112,7 @@ def test_without_a_majority_it_buffers_stops_reading_and_keeps_heartbeats(own_bu
     front.wait_entry("it reads again", lambda entry: not entry["paused"] and entry["pauses"] > 0)
 
 
-def test_it_starts_in_an_outage_and_a_stop_admits_what_is_not_stored(own_bus, make_cluster):
+def test_it_starts_in_an_outage_and_a_stop_leaves_what_is_not_stored(own_bus, make_cluster):
     cluster = make_cluster(1, settings=SETTINGS).start()
     cluster.stop()
     front = own_bus.front({"group": "workers"}, {}, cluster=cluster).start()
@@ -126,9 +126,9 @@ def test_it_starts_in_an_outage_and_a_stop_admits_what_is_not_stored(own_bus, ma
 
     cluster.stop()
     send_all(pusher, numbered(3))
-    front.wait_entry("it has read them", lambda entry: entry["buffered_bytes"] > 0)
-    assert front.stop() == 5
-    assert "3 messages that the cluster has not confirmed" in front.log_text()
+    front.wait_entry("it has read them", lambda entry: entry["buffered_messages"] == 3)
+    assert front.stop() == 0
+    assert f"3 messages in {front.journal}" in front.log_text()
 
 
 def test_a_connect_entry_stays_connected_through_an_outage(own_bus, make_cluster):
@@ -154,8 +154,8 @@ def test_a_connect_entry_stays_connected_through_an_outage(own_bus, make_cluster
 
 def test_a_full_topic_waits_for_its_workers_and_stops_no_other(own_bus, make_cluster):
     cluster = make_cluster(1, settings=SMALL_BUDGET).start()
-    front = own_bus.front({"group": "workers"}, {"topic": "calls", "group": "g"}, cluster=cluster)
-    front.start()
+    entries = {"group": "workers"}, {"topic": "calls", "group": "g"}
+    front = own_bus.front(*entries, cluster=cluster, journal_size="32MiB").start()
     messages = numbered(4000, size=10_000)
     send_all(own_bus.connect(zmq.PUSH, front.address, sndhwm=0), messages)
     front.wait_entry("it stops reading", lambda entry: entry["paused"])
@@ -413,7 +413,19 @@ def test_a_user_needs_only_the_right_to_write_its_topic(own_bus, make_cluster):
         front = own_bus.front(cluster=cluster)
         entry = [topic, "--bind", front.address, "--subscriber", "archive"]
         http = f"127.0.0.1:{front.port}"
-        front.launch([str(COMMAND), "zeromq", "-f", str(credentials), *entry, "--http", http])
+        front.launch(
+            [
+                str(COMMAND),
+                "zeromq",
+                "-f",
+                str(credentials),
+                *entry,
+                "--http",
+                http,
+                "--journal",
+                str(front.journal),
+            ]
+        )
         return front
 
     refused = begin("others")

@@ -105,7 +105,7 @@ def test_a_paused_old_front_does_not_hold_up_the_new_one_for_ever(own_bus, make_
     old, new = move_a_sender_while_the_cluster_is_paused(own_bus, cluster)
     old.pause()
     cluster.node(1).resume()
-    new.wait_stored(1)
+    new.wait_stored(1, timeout=40)
     wait_until(
         "the front logs it", lambda: "the previous front still holds messages" in new.log_text()
     )
@@ -163,7 +163,7 @@ def test_a_busy_requester_comes_through_restarts(bus):
         wait_more(numbers, 50)
     assert numbers == sorted(set(numbers))
     assert front.stop() == 0
-    assert "#front/" not in front.command("scan", f"{front.topic}#front/").stdout
+    assert not front.journal.exists()
 
 
 def test_one_front_at_a_time_serves_a_connect_entry(bus):

@@ -24,6 +24,7 @@ constexpr double kUnservedSecondsMax = 30;
 // A socket that is refused connects again several times a second. A stray request does not.
 constexpr double kRecentRefusalSeconds = 15;
 constexpr std::uint64_t kRepeatedRefusalsMin = 3;
+constexpr std::uint64_t kCirclesMin = 3;
 // The verdict stays short.
 constexpr std::size_t kProblemsOfOneKindMax = 3;
 // A topic is near its budget once it has this part of the size at which it stops.
@@ -86,6 +87,7 @@ class BusAssessment {
                                             is_stopped ? ", run `paxledger up`" : ""));
     }
     check_storing(front);
+    check_itself(front);
     for (const FrontReport::Entry& entry : front.entries) {
       entries_[entry.topic].push_back(&entry);
       const std::string where = front.http.empty() ? "" : " of " + front.http;
@@ -96,7 +98,7 @@ class BusAssessment {
     }
   }
 
-  // All entries share the buffer and the cluster, so a front has this problem once.
+  // All entries share the journal and the cluster, so a front has this problem once.
   void check_storing(const FrontReport& front) {
     const FrontReport::Held held = front.held();
     const bool is_paused = std::ranges::any_of(front.entries, &FrontReport::Entry::is_paused);
@@ -108,10 +110,21 @@ class BusAssessment {
     if (is_refused && health_.takes_writes != false) text += " (" + front.cluster_problem + ")";
     if (is_paused) text += ", and has stopped reading";
     if (held.messages > 0) {
-      text += fmt::format(": leave it running, because it has the only copy of {}, up to {} old",
-                          held_text(held), span_text(held.oldest_s));
+      text += front.journal_dir.empty() ? ": leave it running, because it has the only copy of "
+                                        : ": its journal has ";
+      text += fmt::format("{}, up to {} old", held_text(held), span_text(held.oldest_s));
     }
     add("zeromq_blocked", std::move(text));
+  }
+
+  void check_itself(const FrontReport& front) {
+    const auto shown = [](const std::string& text) { return as_typed(text, text.size()); };
+    if (!front.journal_problem.empty())
+      add("zeromq_warning", front_label(front) + ": " + shown(front.journal_problem));
+    if (!front.reload_problem.empty()) {
+      add("zeromq_warning",
+          front_label(front) + " keeps its old settings: " + shown(front.reload_problem));
+    }
   }
 
   void check_flow(const std::string& name, const FrontReport::Entry& entry) {
@@ -120,6 +133,13 @@ class BusAssessment {
     }
     if (entry.lag_s > kReaderLagSecondsMax) {
       add("zeromq_lag", fmt::format("{}: a reader is {} behind", name, span_text(entry.lag_s)));
+    }
+    if (entry.circles >= kCirclesMin) {
+      add("zeromq_warning",
+          fmt::format("{}: its readers go in circles: {} in a row have ended before they got past "
+                      "the {} messages that `resend` repeats. Let them run longer, or lower both "
+                      "their RCVHWM and `resend`",
+                      name, entry.circles, entry.resend));
     }
     for (const std::string& warning : entry.warnings)
       add("zeromq_warning", fmt::format("{}: {}", name, warning));
@@ -147,6 +167,14 @@ class BusAssessment {
       } else {
         note("zeromq", text);
       }
+    }
+    if (entry.lost_links > 0) {
+      note("zeromq",
+           fmt::format("{}: readers whose machine went silent: {}", name, entry.lost_links));
+    }
+    if (entry.damaged_messages > 0) {
+      note("zeromq", fmt::format("{}: damage to the journal has taken {}", name,
+                                 messages_text(entry.damaged_messages)));
     }
     if (entry.gaps == 0) return;
     const std::string text = fmt::format(
@@ -238,7 +266,10 @@ class BusAssessment {
                                  group_command(topic, "--dead", group)));
     }
     std::erase_if(entries, [&group](const auto* entry) { return entry->group != group.name; });
-    const auto has_worker = [](const auto* entry) { return entry->has_socket({"PULL", "REP"}); };
+    const auto has_worker = [](const auto* entry) {
+      return entry->has_socket({"PULL", "REP", "ROUTER"}) ||
+             (entry->serves_workers && entry->has_socket({"DEALER"}));
+    };
     // A worker that no front knows would hold a message, or have failed on one just now.
     if (group.held + group.delayed > 0 || std::ranges::any_of(entries, has_worker)) return;
     const double age_s = group.oldest_age_s(report_.read_at_ms).value_or(0);

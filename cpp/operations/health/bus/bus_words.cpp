@@ -7,12 +7,14 @@
 
 #include "base/json/text.hpp"
 #include "network/config/letters.hpp"
+#include "network/config/zeromq_settings.hpp"
 
 namespace paxledger::health {
 namespace {
 
 std::string reader_text(const FrontReport::Entry& entry) {
-  const std::string resend = entry.resend == 0 ? "" : fmt::format(", resend {}", entry.resend);
+  const bool is_default = entry.resend == config::ZeromqEntry::kResendDefault;
+  const std::string resend = is_default ? "" : fmt::format(", resend {}", entry.resend);
   if (!entry.group.empty()) return "group " + config::as_typed(entry.group) + resend;
   return entry.subscriber.empty() ? "-"
                                   : "subscriber " + config::as_typed(entry.subscriber) + resend;
@@ -20,7 +22,7 @@ std::string reader_text(const FrontReport::Entry& entry) {
 
 // The lag is that of connected readers, so a 0 without any would look like a promise.
 std::string reader_lag_text(const FrontReport::Entry& entry) {
-  return entry.has_socket({"SUB", "XSUB", "PULL", "REP"}) ? span_text(entry.lag_s) : "-";
+  return entry.has_socket({"SUB", "XSUB", "PULL", "REP", "ROUTER"}) ? span_text(entry.lag_s) : "-";
 }
 
 std::string entry_state_text(const BusReport& report, const FrontReport& front,
