@@ -156,7 +156,7 @@ std::unique_ptr<Role> Entry::make_role(Connection& connection) {
       return pull_workers_.make_role(connection);
     default:
       keep_order_behind_predecessor();
-      return std::make_unique<Sender>(connection, tally_, publisher_);
+      return std::make_unique<Sender>(connection, tally_, publisher_, subscriptions_.prefixes());
   }
 }
 

@@ -157,8 +157,10 @@ Result<void> Front::watch_cluster(const FrontOptions& options) {
   RETURN_IF_ERROR(driver_.use(options.cluster));
   watch_round_ = watch_.watch(options.entries);
   news_.reset();
+  // After a crash, programs lose what they send until the entries listen again.
+  const Duration patience = !monitor_ && !adopted_.empty() ? 300ms : 3000ms;
   run_until(
-      services_.loop, [this] { return news_.has_value(); }, services_.loop.now() + 3s);
+      services_.loop, [this] { return news_.has_value(); }, services_.loop.now() + patience);
   if (news_ && news_->error && !may_pass(*news_->error)) return *news_->error;
   return {};
 }

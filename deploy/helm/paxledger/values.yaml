@@ -65,12 +65,19 @@ fronts:
 # A front serves ZeroMQ programs at tcp://RELEASE-zeromq:PORT. It needs settings.history.
 zeromq:
   # As in cluster.yaml, but with `port` in place of `bind`. For example, `- {topic: scans, port: 5577}`.
+  # `curve` names a Secret with front.key_secret, and with the programs' public keys as NAME.key.
   entries: []
   # The front's user may use only keys and topics that begin with this. It cannot change later.
   prefix: ""
   # Pods with the label RELEASE-zeromq-client=true may connect, and these peers of a NetworkPolicy.
   allowFrom: []
   replicas: 1
+  # The journal keeps the messages that wait for the cluster. All pods of the front share its volume.
+  storage:
+    size: 10Gi
+    className: ""
+  # With a class that several machines can mount (ReadWriteMany), the pods may run on several.
+  sharedStorage: false
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 1Gi}

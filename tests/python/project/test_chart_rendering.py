@@ -133,6 +133,20 @@ def test_only_the_named_peers_reach_the_ports_of_the_zeromq_front():
     assert ("PodMonitor", "ledger-zeromq") in objects
 
 
+@pytest.mark.parametrize("is_shared", [False, True])
+def test_the_pods_of_the_zeromq_front_share_a_lasting_journal(is_shared):
+    more = f"zeromq.sharedStorage={str(is_shared).lower()},zeromq.entries[0].curve=keys"
+    objects = render(parts=f"{ZEROMQ},{more}")
+    pod = objects["Deployment", "ledger-zeromq"]["spec"]["template"]["spec"]
+    (mode,) = objects["PersistentVolumeClaim", "ledger-zeromq"]["spec"]["accessModes"]
+    assert (mode == "ReadWriteMany") == is_shared == ("affinity" not in pod)
+    (front,) = pod["containers"]
+    settings = yaml.safe_load(front["env"][0]["value"])
+    mounts = {each["name"]: each["mountPath"] for each in front["volumeMounts"]}
+    assert settings["zeromq_journal"]["dir"].startswith(mounts["journal"])
+    assert settings["zeromq"][0]["curve"]["clients"] == mounts["curve-0"]
+
+
 def test_the_container_of_the_zeromq_front_serves(make_cluster, tmp_path):
     """It runs the container's command, with other folders and ports."""
     topic = "a: $(b) 'c\" %s"
@@ -151,6 +165,7 @@ def test_the_container_of_the_zeromq_front_serves(make_cluster, tmp_path):
     entry, http = (f"127.0.0.1:{cluster.take_port()}" for _ in range(2))
     settings = front["env"][0]["value"].replace("$$", "$")
     settings = settings.replace("0.0.0.0:5577", entry).replace("0.0.0.0:7190", http)
+    settings = settings.replace("/var/lib/paxledger-zeromq", str(tmp_path))
     script = front["args"][0].replace("/etc/paxledger-zeromq", str(secrets))
     variables = {"PATH": f"{BIN_DIR}:{os.environ['PATH']}", "SETTINGS": settings}
     with subprocess.Popen([*front["command"], script], cwd=secrets, env=variables) as process:

@@ -101,6 +101,7 @@ def entries(*each: Values) -> Values:
         mirror("http://etcd") | settings(mirror={"since": "recent", "prune_early": False}),
         entries({"port": 5577, "since": "all"}, {"port": 5578, "since": "1h30m"}),
         entries({"port": 5577, "topic": "é" * 512}, {"connect": "tcp://app:5577"}),
+        entries({"port": 5577, "group": "g", "side": "workers", "worker_timeout": "2h"}),
         entries({"connect": "tcp://app:7101"}, {"connect": "tcp://[fd00::1]:7190"}),
     ],
 )
@@ -138,6 +139,7 @@ def test_both_accept(values: Values, tmp_path: Path) -> None:
         ),
         (entries({"port": 5577, "since": "0s"}), "since"),
         (entries({"port": 5577, "since": "1s1h"}), "since"),
+        (entries({"port": 5577, "side": "workers"}), "needs group"),
         (entries({"port": 5577, "topic": "é" * 513}), "1026 bytes"),
         (entries({"port": 5577, "group": "é" * 513}), "1026 bytes"),
         *((entries({"port": port}), "is taken") for port in (7101, 7190, 7201, 7301)),

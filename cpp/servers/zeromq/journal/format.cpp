@@ -78,7 +78,7 @@ std::optional<RecordHead> RecordHead::parse(std::string_view bytes, std::uint64_
 }
 
 bool RecordHead::describes(std::string_view values) const {
-  return values.size() == size && storage::crc32c(values) == values_crc;
+  return values.size() == size && count <= size && storage::crc32c(values) == values_crc;
 }
 
 std::size_t find_record_head(std::string_view bytes, std::uint64_t id) {

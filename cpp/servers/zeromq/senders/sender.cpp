@@ -27,11 +27,16 @@ std::optional<std::string_view> value_of(zmtp::Event event, zmtp::Frames frames,
   return buffer;
 }
 
-Sender::Sender(Connection& connection, Tally& tally, Publisher& publisher)
+Sender::Sender(Connection& connection, Tally& tally, Publisher& publisher, PrefixBoard& prefixes)
     : connection_(connection), tally_(tally), publisher_(publisher) {
   const zmtp::Peer& peer = connection.peer();
   if (peer.type != zmtp::SocketType::push)
     zmtp::append_subscription(connection.out(), {}, peer.has_commands);
+  if (peer.type == zmtp::SocketType::xpub) relay_.emplace(connection, prefixes);
+}
+
+void Sender::on_output_empty() {
+  if (relay_ && !is_draining_) relay_->on_output_empty();
 }
 
 void Sender::on_event(zmtp::Event event, const zmtp::Decoder& decoder) {

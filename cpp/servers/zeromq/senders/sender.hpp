@@ -3,6 +3,7 @@
 
 #include "servers/zeromq/senders/publisher.hpp"
 #include "servers/zeromq/sockets/connection.hpp"
+#include "servers/zeromq/subscribers/prefix_relay.hpp"
 
 namespace paxledger::zeromq {
 
@@ -14,18 +15,23 @@ namespace paxledger::zeromq {
 
 class Sender final : public Role {
  public:
-  Sender(Connection& connection, Tally& tally, Publisher& publisher);
+  Sender(Connection& connection, Tally& tally, Publisher& publisher, PrefixBoard& prefixes);
 
   void on_event(zmtp::Event event, const zmtp::Decoder& decoder) override;
+  void on_output_empty() override;
   void tick(Instant now) override;
   void drain() override;
   [[nodiscard]] bool accepts_input() const override;
+  [[nodiscard]] std::size_t held_bytes() const override {
+    return relay_ ? relay_->held_bytes() : 0;
+  }
 
  private:
   Connection& connection_;
   Tally& tally_;
   Publisher& publisher_;
-  std::string buffer_;  // for value_of()
+  std::string buffer_;                // for value_of()
+  std::optional<PrefixRelay> relay_;  // for an XPUB socket
   bool is_draining_ = false;
 };
 

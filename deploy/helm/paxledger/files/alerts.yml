@@ -372,7 +372,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The ZeroMQ front {{ $labels.instance }} cannot store its messages in time"
-          description: With a full buffer it stops reading, and PUB sockets drop messages. `paxledger status` names the cause.
+          description: They wait in its journal. When that is full, it stops reading, and PUB sockets drop messages. `paxledger status` names the cause.
 
       - alert: PaxledgerZeromqUnconnected
         expr: paxledger_zeromq_connecting == 1
@@ -413,11 +413,13 @@ groups:
           description: It loses nothing while the history has its messages. Find out why it is slow.
 
       - alert: PaxledgerZeromqWarning
-        expr: paxledger_zeromq_warnings > 0
+        expr: |
+          max by (job, instance) (paxledger_zeromq_warnings > 0 or paxledger_zeromq_circles >= 3
+            or paxledger_zeromq_journal_problem == 1 or paxledger_zeromq_reload_problem == 1)
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The ZeroMQ front {{ $labels.instance }} has a warning for {{ $labels.entry }}"
+          summary: "The ZeroMQ front {{ $labels.instance }} has a warning"
           description: Its /status and `paxledger status` have the text.
 
       - alert: PaxledgerSubscriberNearPruning

@@ -11,8 +11,11 @@
 {{- if and .resend (not (or .group .subscriber)) }}
   {{- fail (printf "an entry of the topic %q has resend, so it needs subscriber or group" .topic) }}
 {{- end }}
-{{- if and .group (gt (int .resend) 10000) }}
-  {{- fail (printf "an entry of the topic %q has group, so its resend can be at most 10000" .topic) }}
+{{- if and (or .side .worker_timeout) (not .group) }}
+  {{- fail (printf "an entry of the topic %q has side or worker_timeout, so it needs group" .topic) }}
+{{- end }}
+{{- with .worker_timeout }}
+  {{- include "paxledger.checkBounds" (list "worker_timeout of zeromq.entries" . "0.001us" "") }}
 {{- end }}
 {{- if ne (default "all" .since) "all" }}
   {{- include "paxledger.checkBounds" (list "since of zeromq.entries" .since "0.001us" "") }}

@@ -10,12 +10,19 @@
 {{- include "paxledger.checkEntryAddresses" $zeromq.entries }}
 {{- $entries := list }}
 {{- $ports := list }}
+{{- $keys := list }}
+{{- $storage := default (dict "size" "10Gi") $zeromq.storage }}
 {{- range $zeromq.entries }}
   {{- if not (hasPrefix $zeromq.prefix (print .topic "#")) }}
     {{- fail (printf "the topic %q of zeromq.entries does not begin with zeromq.prefix" .topic) }}
   {{- end }}
   {{- include "paxledger.checkEntry" . }}
-  {{- $entry := set (omit . "port") "insecure" true }}
+  {{- $entry := set (omit . "port" "curve") "insecure" true }}
+  {{- with .curve }}
+    {{- $keys = append $keys . | uniq }}
+    {{- $folder := print "/etc/paxledger-curve/" . }}
+    {{- $_ := set $entry "curve" (dict "secret" (print $folder "/front.key_secret") "clients" $folder) }}
+  {{- end }}
   {{- if .port }}
     {{- $ports = append $ports (int .port) }}
     {{- $_ := set $entry "bind" (printf "tcp://0.0.0.0:%d" (int .port)) }}
@@ -34,6 +41,13 @@ spec:
     metadata: {{ include "paxledger.podMetadata" (dict "root" . "app" $name) }}
     spec:
       {{- include "paxledger.pod" . | nindent 6 }}
+      {{- if not $zeromq.sharedStorage }}
+      # The pods share the volume of the journal, which only one machine can mount.
+      affinity:
+        podAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: {{ $name }}}}}
+      {{- end }}
       containers:
         - name: front
           {{- include "paxledger.container" . | nindent 10 }}
@@ -47,11 +61,11 @@ spec:
               exec paxledger zeromq --file cluster.yaml
           env:
             - name: SETTINGS
-              value: {{ dict "zeromq" $entries "zeromq_http" "0.0.0.0:7190" "history" .Values.settings.history | toYaml | include "paxledger.literal" }}
+              value: {{ dict "zeromq" $entries "zeromq_journal" (dict "dir" "/var/lib/paxledger-zeromq/journal" "size" $storage.size) "zeromq_http" "0.0.0.0:7190" "history" .Values.settings.history | toYaml | include "paxledger.literal" }}
           ports:
             - {name: http, containerPort: 7190}
           livenessProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-          # Not /readyz: programs must reach the front during an outage too, because it buffers their messages.
+          # Not /readyz: programs must reach the front during an outage too, because its journal keeps their messages.
           readinessProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 2, timeoutSeconds: 5}
           # The Service must have dropped this pod before its programs connect again.
           lifecycle: {preStop: {exec: {command: [sleep, "5"]}}}
@@ -59,13 +73,29 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/paxledger-zeromq}
             - {name: secrets, mountPath: /etc/paxledger-zeromq, readOnly: true}
+            - {name: journal, mountPath: /var/lib/paxledger-zeromq}
+            {{- range $index, $secret := $keys }}
+            - {name: curve-{{ $index }}, mountPath: /etc/paxledger-curve/{{ $secret }}, readOnly: true}
+            {{- end }}
       volumes:
+        - {name: journal, persistentVolumeClaim: {claimName: {{ $name }}}}
+        {{- range $index, $secret := $keys }}
+        - {name: curve-{{ $index }}, secret: {secretName: {{ quote $secret }}}}
+        {{- end }}
         - {name: run, emptyDir: {medium: Memory}}
         - name: secrets
           projected:
             sources:
               - secret: {name: {{ $name }}}
               - secret: {name: {{ quote .Release.Name }}, items: [{key: http.token, path: http.token}]}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ $name }}
+  annotations: {helm.sh/resource-policy: keep}
+{{- $claim := include "paxledger.claim" $storage }}
+spec: {{- ternary (replace "ReadWriteOnce" "ReadWriteMany" $claim) $claim (default false $zeromq.sharedStorage) | nindent 2 }}
 ---
 apiVersion: v1
 kind: Service
@@ -78,7 +108,7 @@ spec:
     - {name: zeromq-{{ . }}, port: {{ . }}}
     {{- end }}
 ---
-# ZeroMQ's traffic has no keys, so this is all that protects the topics. A token protects the metrics.
+# Without `curve`, this is all that protects the topics. A token protects the metrics.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {name: {{ $name }}}
