@@ -6,7 +6,7 @@ import json
 import time
 
 from accounting import audit
-from accounting.record import Fault, Frames, Kind, Program, Stored, Topic, parse_event
+from accounting.record import SENDERS, Fault, Frames, Kind, Program, Stored, Topic, parse_event
 from accounting.store import messages_of, replies_of
 
 from .model import Model
@@ -14,7 +14,7 @@ from .shell import Failure, Shell
 
 # Each topic has a front of its own, with this port and these options, and these programs.
 ENTRIES = {
-    "news": (5577, "--subscriber archive --http 127.0.0.1:7400", ("push", "req", "sub")),
+    "news": (5577, "--subscriber archive", ("push", "req", "sub")),
     "tasks": (5578, "--group workers", ("push", "pull")),
     "calls": (5579, "--group workers", ("req", "rep")),
 }
@@ -26,8 +26,10 @@ KEEP = 1_000_000
 class Bus:
     """The programs run for the whole seed. Its account begins again with each new cluster."""
 
-    def __init__(self, shell: Shell) -> None:
+    def __init__(self, shell: Shell, is_old: bool) -> None:
+        self.is_old = is_old  # The fronts are of the last release: no journal, and no reload.
         self._shell = shell
+        self._fronts_run = False
         self._faults: list[Fault] = []
         self._settled_at = 0.0  # All earlier messages are accounted for.
         self._began_at = 0.0  # when the present cluster began
@@ -41,16 +43,38 @@ class Bus:
             for kind in types:
                 self._shell.run(f"start_program {name} {kind} {port}")
 
-    def start_fronts(self) -> None:
-        """Start the fronts as on a machine without a node."""
-        for name, (port, options, _) in ENTRIES.items():
-            self._shell.run(f"start_zeromq {name} {port} {options}")
+    def start_front(self, name: str) -> None:
+        """Start the front of a topic, as on a machine without a node."""
+        port, options, _ = ENTRIES[name]
+        self._shell.run(f"start_zeromq {name} {port} {options}")
 
-    def end_fronts(self, how: str) -> None:
-        """End the fronts with `stop` or `crash`."""
-        self.note(Kind.FRONT_STOP if how == "stop" else Kind.FRONT_KILL)
+    def start_fronts(self) -> None:
+        """Start all fronts."""
+        for name in ENTRIES:
+            self.start_front(name)
+        self._fronts_run = True
+
+    def renew_fronts(self) -> None:
+        """Give the fronts the present credentials. A reload is no fault, and excuses nothing."""
+        if not self._fronts_run:
+            self.start_fronts()
+            return
+        for name in ENTRIES:
+            self._shell.run(f"reload_zeromq {name}")
+
+    def end_fronts(self, how: str, *, have_read_all: bool = False) -> None:
+        """End the fronts with `stop` or `crash`. Only what they have not read may be lost."""
+        self.note(Kind.FRONT_STOP if how == "stop" or have_read_all else Kind.FRONT_KILL)
         for name in ENTRIES:
             self._shell.run(f"{how} zeromq-{name}")
+        self._fronts_run = False
+
+    def send_into_journals(self, label: str) -> None:
+        """While the cluster is down, let each sender send a message, which its front must read."""
+        self._shell.run(f"send_zeromq {label}")
+        for name, (_, _, types) in ENTRIES.items():
+            senders = sum(kind in SENDERS for kind in types)
+            self._shell.run(f"eventually zeromq_counts {name} buffered_messages {senders}")
 
     def note(self, kind: Kind, program: str = "") -> None:
         """Record a fault. Its window is the present step."""
@@ -82,6 +106,8 @@ class Bus:
     def check(self, model: Model, label: str) -> None:
         """Send one more message with each sender, and wait until the account has no violation."""
         self._faults.append(Fault(Kind.NODES, self._settled_at, self._settled_at))
+        if self.is_old:  # Whenever its lease ends, it repeats messages as after a restart.
+            self._faults.append(Fault(Kind.FRONT_STOP, self._settled_at, self._settled_at))
         self._shell.run(f"send_zeromq {label} && eventually zeromq_has_passed {label}")
         deadline = time.monotonic() + self._shell.patience_s
         while True:

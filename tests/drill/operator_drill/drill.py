@@ -30,7 +30,7 @@ class Drill:
     def __init__(self, shell: Shell, is_old: bool, front_has_prefix: bool) -> None:
         self.shell = shell
         self.cluster = Cluster(shell, is_old)
-        self.bus = Bus(shell)
+        self.bus = Bus(shell, is_old)
         self.backlog = Backlog(shell, self.cluster)
         self.front_has_prefix = front_has_prefix
         self.model = Model()
@@ -106,12 +106,13 @@ class Drill:
         """Start the fronts and the worker, with the list of nodes that a machine has."""
         self.shell.run(f"update_credentials {machine}")
         self.shell.run("start_worker && start_front")
-        self.bus.start_fronts()
+        self.bus.renew_fronts()
 
-    def disconnect(self) -> None:
-        """Stop the fronts and the worker."""
+    def disconnect(self, *, will_reload: bool = False) -> None:
+        """Stop the fronts and the worker. ZeroMQ fronts that connect() will reload keep running."""
         self.shell.run("stop front && stop worker")
-        self.bus.end_fronts("stop")
+        if self.bus.is_old or not will_reload:
+            self.bus.end_fronts("stop")
 
     def mark(self) -> Moment:
         """Make the present a moment."""

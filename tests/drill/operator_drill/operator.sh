@@ -7,7 +7,7 @@
 
 export PATH=$PROGRAMS:$PATH:/usr/sbin:/sbin XDG_STATE_HOME=$PWD/state TMPDIR=$PWD LC_ALL=C
 umask 077
-declare -A pids marks
+declare -A pids marks report_ports
 
 fail() {
   echo "$*" >&2
@@ -51,6 +51,17 @@ stop() {
 
 crash() {
   kill -KILL "${pids[$1]}" && exits_with 137 wait "${pids[$1]}"
+}
+
+# returns_after_crash MACHINE NAME: kills a process of `paxledger up`, and waits until another one has its pid file.
+returns_after_crash() {
+  local pid
+  read -r pid _ <"$1/data/$2.pid" && kill -KILL "$pid" && eventually has_successor "$1/data/$2.pid" "$pid"
+}
+
+has_successor() {
+  local pid
+  read -r pid _ <"$1" && ((pid != $2)) && kill -0 "$pid"
 }
 
 # ---- machines
@@ -387,10 +398,41 @@ jobs_are_done() {
 
 # ---- ZeroMQ
 
-# start_zeromq TOPIC PORT OPTION…: runs a front with one entry, and waits until it listens.
+# start_zeromq TOPIC PORT OPTION…: runs a front with one entry, and waits until it listens. All fronts share the default
+# folder for their journals.
 start_zeromq() {
-  launch "zeromq-$1" "$CLIENTS/paxledger" zeromq -f bus.credentials "bus/$1" --bind "tcp://127.0.0.1:$2" "${@:3}"
+  report_ports[$1]=$(($2 + 2000))
+  launch "zeromq-$1" "$CLIENTS/paxledger" zeromq -f bus.credentials "bus/$1" --bind "tcp://127.0.0.1:$2" \
+    --http "127.0.0.1:${report_ports[$1]}" "${@:3}"
   eventually is_listening "$2"
+}
+
+zeromq_report() {
+  curl -sS "http://127.0.0.1:${report_ports[$1]}/status"
+}
+
+# zeromq_counts TOPIC FIELD COUNT
+zeromq_counts() {
+  local report
+  report=$(zeromq_report "$1")
+  [[ $report == *"\"$2\":$3"[!0-9]* ]] || fail "the front of $1 does not count $3 $2: $report"
+}
+
+# reload_zeromq TOPIC: makes its front take over the present credentials and nodes.
+reload_zeromq() {
+  local report
+  [[ $(zeromq_report "$1") =~ \"reloads\":([0-9]+) ]] && kill -HUP "${pids[zeromq-$1]}" || return
+  eventually zeromq_counts "$1" reloads $((BASH_REMATCH[1] + 1)) && report=$(zeromq_report "$1") || return
+  [[ $report == *'"reload_problem":""'* ]] || fail "the reload has failed: $report"
+}
+
+# add_entry MACHINE TOPIC PORT: gives the file of a machine an entry with a group, as its last line.
+add_entry() {
+  echo "zeromq: [{topic: bus/$2, bind: 'tcp://127.0.0.1:$3', group: workers}]" >>"$1/cluster.yaml"
+}
+
+remove_entry() {
+  sed -i '/^zeromq: /d' "$1/cluster.yaml"
 }
 
 is_listening() {
@@ -434,12 +476,6 @@ zeromq_has_passed() {
 # news_has_stored LABEL: succeeds if the two newest messages of that topic are those of send_zeromq.
 news_has_stored() {
   (($(kept_messages bus/news --frames | tail -n 2 | grep -cF "$1") == 2))
-}
-
-zeromq_gaps_are() {
-  local report
-  report=$(curl -sS http://127.0.0.1:7400/status)
-  [[ $report == *"\"gaps\":$1"[!0-9]* ]] || fail "the front does not count $1 gaps: $report"
 }
 
 # ---- a full queue

@@ -6,7 +6,18 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from ..drill import Drill
-from . import absence, damage, disasters, full_queue, hangs, leaders, machines, routine, zeromq
+from . import (
+    absence,
+    damage,
+    disasters,
+    full_queue,
+    hangs,
+    leaders,
+    machines,
+    routine,
+    supervisor,
+    zeromq,
+)
 
 
 @dataclass(frozen=True)
@@ -41,6 +52,7 @@ STEPS = {
     "restore-at": Step(disasters.restore_at, 1),
     "rot": Step(damage.rot, 2),
     "scrub": Step(damage.scrub, 2),
+    "supervisor": Step(supervisor.supervisor, 1),
     "undo": Step(routine.undo, 2, suits_last_release=True),
     "upgrade": Step(machines.upgrade, 0),  # A plan that has it begins with the last release.
     "verify": Step(routine.verify, 1, suits_last_release=True),

@@ -42,7 +42,7 @@ def _replace(drill: Drill, machine: str) -> None:
             cluster.join(machine, f"on {helper} member replace {cluster.nodes[machine]}")
         cluster.settle()
     if not keeps_key:
-        drill.disconnect()
+        drill.disconnect(will_reload=True)
         drill.connect(helper)
 
 
@@ -76,6 +76,7 @@ def upgrade(drill: Drill) -> None:
         cluster.await_status("m1", '"cluster_version":5')
     drill.disconnect()
     drill.shell.run("CLIENTS=$PROGRAMS")
+    drill.bus.is_old = False
     drill.shell.run("update_credentials m1 && start_front")  # The traffic needs it.
     drill.shell.run("on m1 upgrade --now")
     # The conversion begins now, so the first requests wait for it.

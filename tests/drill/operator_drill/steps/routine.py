@@ -96,7 +96,7 @@ def change_credentials(drill: Drill) -> None:
     drill.keep_token("root", "example")
     lease = drill.random.getrandbits(32) + 2**62
     shell.run(f"{AS_ROOT} lease/grant {etcd_request(ID=str(lease), TTL=3600)}")
-    drill.disconnect()
+    drill.disconnect(will_reload=True)
     for user in USERS:
         shell.run(f"on m1 user remove {user}")
         drill.add_user(user)
