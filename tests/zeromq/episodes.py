@@ -3,21 +3,18 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
-import json
 import random
 import signal
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
-from pathlib import Path
 
+from accounting.causes import READ_S
 from accounting.record import Fault, Kind
 from cluster import Node, Server
 from mixed_bus import PATIENCE_S, Bus
 from peers import Peer
 from plain_client import OK
-from waiting import wait_until
 
 Strike = Callable[[Bus, random.Random], AbstractContextManager[None]]
 
@@ -103,33 +100,58 @@ def pause_front(bus: Bus, _: random.Random) -> Iterator[None]:
 
 @contextmanager
 def stop_front(bus: Bus, _: random.Random) -> Iterator[None]:
-    fault = bus.note(Kind.FRONT_STOP, "stop the front")
+    bus.note(Kind.FRONT_STOP, "stop the front")
     bus.fronts.newest.process.send_signal(signal.SIGTERM)
     yield
-    _await_end(bus, bus.fronts.newest, fault)
+    _await_end(bus.fronts.newest)
     bus.fronts.start()
 
 
 @contextmanager
 def restart_front(bus: Bus, _: random.Random) -> Iterator[None]:
     old = bus.fronts.newest
-    fault = bus.note(Kind.FRONT_STOP, "start a new front, and stop the old one")
+    bus.note(Kind.FRONT_STOP, "start a new front, and stop the old one")
     bus.fronts.start()
     old.process.send_signal(signal.SIGTERM)
     yield
-    _await_end(bus, old, fault)
+    _await_end(old)
 
 
-def _await_end(bus: Bus, front: Server, stop: Fault) -> None:
-    """A front that cannot store what it has read says so by its exit code. That is a crash."""
+def _await_end(front: Server) -> None:
+    """What the cluster has not stored is in the journal, so a stop succeeds without the nodes."""
     code = front.wait_exit(PATIENCE_S)
-    if code == 0:
-        return
-    has_reason = any(each.kind is Kind.NODES and each.since == stop.since for each in bus.faults)
-    assert code > 0 and has_reason, f"{front.name} ends with {code}: {front.log_file.read_text()}"
-    # It has hung up on some senders at the signal, and on the others now.
-    crash = bus.note(Kind.FRONT_KILL, f"the front exits with {code}")
-    bus.faults.append(dataclasses.replace(crash, struck=stop.struck))
+    assert code == 0, f"{front.name} ends with {code}: {front.log_file.read_text()}"
+
+
+@contextmanager
+def reload_front(bus: Bus, _: random.Random) -> Iterator[None]:
+    bus.note(Kind.FRONT_RELOAD, "edit the entries, and send SIGHUP")
+    bus.reload()
+    yield
+
+
+# ---- links
+
+
+@contextmanager
+def fail_link(bus: Bus, chance: random.Random) -> Iterator[None]:
+    name, link = chance.choice(list(bus.participants.links.items()))
+    how = chance.choice(["cut", "forget", "stall", "stall, then cut"])
+    if how.startswith("stall"):
+        bus.note(Kind.LINK_STALL, f"{how} the link of", name)
+        link.stall()
+        bus.burst(10)
+    else:
+        bus.note(Kind.LINK_CUT, f"{how} the link of", name)
+        if how == "cut":
+            link.cut()
+        else:
+            link.forget()
+    yield
+    if how == "stall, then cut":
+        bus.note(Kind.LINK_CUT, "cut the link of", name)
+        link.cut()
+    link.repair()
 
 
 # ---- programs
@@ -175,21 +197,36 @@ def kill_program(bus: Bus, chance: random.Random) -> Iterator[None]:
     peer.start()
 
 
+@contextmanager
+def close_socket(bus: Bus, chance: random.Random) -> Iterator[None]:
+    senders = [each for each in bus.participants.drawn if each.record.type in ("pub", "push")]
+    peer = chance.choice(senders)
+    bus.note(Kind.SOCKET_CLOSE, "close the socket of", peer.record.name)
+    bus.burst(10)
+    peer.reopen()
+    yield
+
+
 # ---- episodes
 
 STRIKES: tuple[list[Strike], ...] = (
     [kill_nodes, kill_nodes, pause_nodes, partition, lossy_links],
-    [kill_front, kill_front, pause_front, stop_front, restart_front],
-    [kill_program, kill_program, stall_program],
+    [kill_front, kill_front, pause_front, stop_front, restart_front, reload_front],
+    [fail_link],
+    [kill_program, kill_program, kill_program, stall_program, close_socket],
 )
 
 
 def play_episode(bus: Bus, chance: random.Random, count: int) -> None:
-    """Let up to three faults overlap: one each of the nodes, the front and a program."""
+    """Let up to three faults overlap: at most one of the nodes, the front, a link and a program."""
     strikes = [chance.choice(each) for each in chance.sample(STRIKES, count)]
     repairs = []
     for strike in strikes:
+        if repairs and chance.random() < 0.25:
+            time.sleep(2 * READ_S)  # What the front reads meanwhile must survive the next fault.
         bus.burst(chance.choice([0, 10]))
+        if chance.random() < 0.5:
+            bus.send_large(chance)
         time.sleep(chance.choice([0, 0.005, 0.3]))
         repairs.append(contextlib.ExitStack())
         repairs[-1].enter_context(strike(bus, chance))
@@ -200,53 +237,3 @@ def play_episode(bus: Bus, chance: random.Random, count: int) -> None:
         time.sleep(chance.choice([0, 0.3]))
     bus.cluster.wait_serving(timeout=PATIENCE_S)
     bus.settle()
-
-
-BULK_FRAME = bytes(range(256)) * 64
-BULK_COUNT = 2560  # 40 MiB
-
-
-def play_long_outage(bus: Bus, seconds: float) -> None:
-    """Keep all nodes down for longer than a session lasts, while more comes than the front keeps.
-
-    This also checks the promises that leave no trace in the record: that the front stops reading
-    and says so (7), and that a stalled subscriber delays nobody (4).
-    """
-    stalled, other = bus.peers["bulk-libzmq-sub"], bus.peers["bulk-pyzmq-sub-named"]
-    stalled.pause()
-    bus.note(Kind.PROGRAM_STALL, "pause", stalled.record.name)
-    bus.burst(10)
-    with killed(bus, bus.cluster.nodes):
-        time.sleep(seconds / 2)
-        for number in range(BULK_COUNT):
-            bus.peers["bulk-libzmq-push"].send((b"bulk %d" % number, BULK_FRAME))
-        time.sleep(seconds / 2)
-        wait_until("status says that the front is paused", lambda: _is_paused(bus), PATIENCE_S)
-        assert _unread_bytes(bus.bulk_address) > 0, "the front has read all 40 MiB"
-    bus.cluster.wait_serving(timeout=PATIENCE_S)
-    wait_until(
-        "one subscriber gets everything while the other is stalled",
-        lambda: len(other.record.events) >= BULK_COUNT,
-        PATIENCE_S,
-    )
-    stalled.resume()
-    wait_until(
-        "the stalled subscriber gets everything too",
-        lambda: len(stalled.record.events) >= BULK_COUNT,
-        PATIENCE_S,
-    )
-    bus.settle()
-
-
-def _is_paused(bus: Bus) -> bool:
-    status = json.loads(bus.cluster.command("status", "-o", "json").stdout)
-    texts = [each["text"] for each in status["attention"] if each["kind"] == "zeromq_blocked"]
-    assert any("stopped reading" in text for text in texts), status["attention"]
-    return True
-
-
-def _unread_bytes(address: str) -> int:
-    """Return what waits in the kernel for the one who has bound an address."""
-    port = f":{int(address.rsplit(':', 1)[1]):04X}"
-    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
-    return sum(int(row[4].split(":")[1], 16) for row in rows if row[1].endswith(port))

@@ -5,93 +5,42 @@ from __future__ import annotations
 import dataclasses
 import itertools
 import pickle
+import random
 import threading
 import time
 from typing import Any
 
 from accounting import audit
-from accounting.causes import Findings
+from accounting.causes import Findings, describe
 from accounting.record import SENDERS, Fault, Frames, Kind, Program, Topic, split_envelope
 from cluster import Cluster
 from middles import Fronts, loopback
-from peers import GENERAL_LIBRARIES, LIBRARIES, Peer
+from participants import Participants
 from waiting import wait_until
 
 TICK_S = 0.4  # between two messages of a sender
 TICKS_PER_SCAN = 4
 PATIENCE_S = 90
 STANDSTILL_S = 3  # A tick that takes longer shows that the whole machine was paused.
-RESEND = {"libzmq": 200, "jeromq": 200, "bluesky": 1000}  # The others run without.
+LARGE_SIZES = (70_000, 1_000_000, 2_200_000, 8_000_000)
+REPLY_BYTES_MAX = 2_000_000
+SETTINGS = "history: keep\nzeromq_journal: {size: 256MiB}\n"
 
 
 class Bus:
     """Owns all processes but the nodes. Only the topic `bulk` has no steady traffic."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, chance: random.Random) -> None:
         self.cluster = cluster
-        self.topics: dict[str, Topic] = {}
-        self.peers: dict[str, Peer] = {}
+        self.participants = Participants(cluster, chance)
+        self.topics = self.participants.topics
+        self.peers = self.participants.peers
+        self.fronts = Fronts(cluster, self.participants.entries)
         self.faults: list[Fault] = []
         self.settled_at = 0.0  # All messages from before this time have arrived.
-        self._entries: list[dict[str, Any]] = []
+        self._spare_entry = {"topic": "spare", "bind": loopback(cluster.take_port())}
         self._is_over = threading.Event()
         self._feeder = threading.Thread(target=self._feed, daemon=True)
-        self._add_news()
-        self._add_groups()
-        self._add_others()
-        self.fronts = Fronts(cluster, self._entries)
-
-    # ---- who takes part
-
-    def _entry(self, topic: str, address: str = "", way: str = "bind", **keys: object) -> str:
-        address = address or loopback(self.cluster.take_port())
-        self._entries.append({"topic": topic, way: address, **keys})
-        return address
-
-    def _add(self, topic: str, library: str, kind: str, address: str, **facts: Any) -> None:
-        name = f"{topic}-{library}-{kind}{'-named' if facts.get('is_named') else ''}"
-        record = Program(name, kind, gives_receipts=LIBRARIES[library].zmtp > (3, 0), **facts)
-        self.topics.setdefault(topic, Topic(topic)).programs.append(record)
-        self.peers[name] = Peer(library, record, address, self.cluster.root)
-
-    def _add_named(
-        self, topic: str, library: str, kind: str = "sub", address: str = "", **facts: Any
-    ) -> str:
-        resend = {"resend": RESEND[library]} if library in RESEND else {}
-        address = self._entry(topic, address, subscriber=f"{library}-{kind}", **resend)
-        self._add(topic, library, kind, address, is_named=True, **resend, **facts)
-        return address
-
-    def _add_news(self) -> None:
-        address = self._entry("news")
-        for library in GENERAL_LIBRARIES:
-            self._add("news", library, "pub", address)
-            self._add_named("news", library)
-        for kind in "xpub", "push", "req", "dealer", "sub":
-            self._add("news", "pyzmq", kind, address)
-        self._add("news", "jeromq", "req", address)
-        self._add("news", "go", "sub", address, prefix=b"news-pyzmq")
-        self._add_named("news", "pyzmq", "xsub", prefix=b"news-pyzmq-p")
-
-    def _add_groups(self) -> None:
-        jobs = self._entry("jobs", group="workers")
-        calls = self._entry("calls", group="workers")
-        for library in GENERAL_LIBRARIES:
-            self._add("jobs", library, "push", jobs)
-            self._add("jobs", library, "pull", jobs)
-            self._add("calls", library, "req", calls)
-            self._add("calls", library, "rep", calls)
-        self._add("calls", "pyzmq", "dealer", calls)
-
-    def _add_others(self) -> None:
-        self._add("blocks", "pyzmq", "pub", "@" + self._entry("blocks", way="connect"))
-        self._add_named("blocks", "node", address=f"ipc://{self.cluster.root}/blocks")
-
-        self._add("scans", "bluesky", "pub", self._add_named("scans", "bluesky"))
-
-        self.bulk_address = self._add_named("bulk", "pyzmq")
-        self._add("bulk", "libzmq", "push", self.bulk_address)
-        self._add("bulk", "libzmq", "sub", self._entry("bulk"))
 
     def steady_topics(self) -> list[Topic]:
         return [topic for topic in self.topics.values() if topic.name != "bulk"]
@@ -133,6 +82,21 @@ class Bus:
         for _ in range(count):
             self._send_to(("pub", "xpub", "push", "dealer"))
 
+    def send_large(self, chance: random.Random) -> None:
+        """Let one of the drawn senders send a large message. A worker repeats it in its reply."""
+        kinds = "pub", "push", "dealer"
+        peer = chance.choice(
+            [each for each in self.participants.drawn if each.record.type in kinds]
+        )
+        size = chance.choice(LARGE_SIZES)
+        peer.send_large(min(size, REPLY_BYTES_MAX) if peer.record.type == "dealer" else size)
+
+    def reload(self) -> None:
+        """Add an entry that no program uses, or remove it again."""
+        entries = self.participants.entries
+        is_there = self._spare_entry in self.fronts.entries
+        self.fronts.reload(entries if is_there else [*entries, self._spare_entry])
+
     def note(self, kind: Kind, text: str, program: str = "") -> Fault:
         """Record a fault that has just struck."""
         self.faults.append(Fault(kind, self.settled_at, time.time(), program=program, text=text))
@@ -154,22 +118,40 @@ class Bus:
             assert not idle, f"these pass no new message: {idle}"
             return True
 
-        wait_until("all programs work", all_work, PATIENCE_S, interval=0.1)
+        wait_until("all programs work", all_work, PATIENCE_S, interval=0.25)
         for fault in self.faults:
             fault.until = min(fault.until, time.time())
         self.settled_at = began
 
     def _await_groups(self) -> None:
-        """Wait until the groups have acknowledged what they have now."""
-        for topic in "jobs", "calls":
-            self._group_of(topic)  # An answer shows that earlier publishes have ended.
-            began = time.time()
-            wait_until(
-                f"the group of {topic} has acknowledged its messages",
-                lambda t=topic, moment=began: self._has_finished(t, moment),
-                PATIENCE_S,
-                interval=0.2,
-            )
+        """Wait until the groups have done what they have now. They do not keep its order."""
+        for topic in self.topics.values():
+            if topic.of_type("pull"):
+                self._await_jobs(topic)
+            elif topic.of_type("rep"):
+                self._await_replies(topic.name)
+
+    def _await_jobs(self, topic: Topic) -> None:
+        self.fronts.read_into(topic)
+
+        def all_have_arrived() -> bool:
+            self._require_processes()
+            got = {event.frames for each in topic.of_type("pull") for event in each.received()}
+            missing = [describe(each.frames) for each in topic.stored if each.frames not in got]
+            assert not missing, f"no PULL has got {len(missing)} jobs, such as {missing[:3]}"
+            return True
+
+        wait_until(f"the jobs of {topic.name} arrive", all_have_arrived, PATIENCE_S, interval=0.2)
+
+    def _await_replies(self, topic: str) -> None:
+        self._group_of(topic)  # An answer shows that earlier publishes have ended.
+        began = time.time()
+        wait_until(
+            f"the group of {topic} has acknowledged its messages",
+            lambda: self._has_finished(topic, began),
+            PATIENCE_S,
+            interval=0.2,
+        )
 
     def _group_of(self, topic: str) -> dict[str, Any]:
         return self.cluster.json("topic", topic, "--timeout", "60s")["groups"][0]
@@ -203,16 +185,15 @@ class Bus:
         wait_until("the programs are silent", is_silent, PATIENCE_S, interval=1)
         for topic in self.topics.values():
             self.fronts.read_into(topic)
-        scans = self.topics["scans"]
-        scans.stored = [
-            dataclasses.replace(each, frames=_as_reported(each.frames)) for each in scans.stored
-        ]
+        if scans := self.topics.get("scans"):
+            scans.stored = [
+                dataclasses.replace(each, frames=_as_reported(each.frames)) for each in scans.stored
+            ]
         return audit(list(self.topics.values()), self.faults)
 
     def close(self) -> None:
         self._is_over.set()
-        for peer in self.peers.values():
-            peer.kill()
+        self.participants.close()
         self.fronts.close()
 
 

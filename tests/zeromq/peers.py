@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import itertools
+import json
 import os
 import queue
 import signal
@@ -13,12 +14,13 @@ import sys
 import threading
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import IO
+from typing import IO, Any
 
 import psutil
 
 from accounting.record import Frames, Program, line_of, parse_event
 from cluster import ROOT
+from programs.python.large_frames import name_of_large
 from waiting import wait_until
 
 SOURCES = ROOT / "tests/zeromq/programs"
@@ -74,11 +76,20 @@ def numbered(sender: str, number: int, has_empty_frames: bool = True) -> Frames:
 class Peer:
     """One program, which may be killed and started again. `record` gets all that it prints."""
 
-    def __init__(self, library: str, record: Program, address: str, folder: Path) -> None:
+    def __init__(
+        self,
+        library: str,
+        record: Program,
+        address: str,
+        folder: Path,
+        options: dict[str, Any] | None = None,
+    ) -> None:
+        """Only pyzmq takes `options` for its socket."""
         self.library = library
+        self.options = options or {}
         self.record = record
         self.errors = folder / f"{record.name}.errors"
-        self._address = address
+        self.address = address
         self._log = folder / f"{record.name}.log"
         self._numbers = itertools.count()
         self._input: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
@@ -88,14 +99,17 @@ class Peer:
 
     def start(self) -> Peer:
         library, record = LIBRARIES[self.library], self.record
-        arguments = [record.type, self._address, *filter(None, [record.prefix.decode()])]
+        arguments = [record.type, self.address, *filter(None, [record.prefix.decode()])]
+        environment = {**library.environment, "SOCKET_OPTIONS": json.dumps(self.options)}
+        if record.acknowledges:
+            environment["ACKNOWLEDGE"] = "1"
         with self.errors.open("ab") as errors:
             self._process = subprocess.Popen(
                 ["setpriv", "--pdeathsig", "KILL", *library.command, *arguments],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=errors,
-                env={**os.environ, **library.environment},
+                env={**os.environ, **environment},
             )
         fcntl.fcntl(self._process.stdout, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
         self._is_read.set()
@@ -133,6 +147,15 @@ class Peer:
         frames = numbered(self.record.name, next(self._numbers), has_empty_frames)
         self.send(frames)
         return frames
+
+    def send_large(self, size: int) -> None:
+        """Queue a message that has a frame of this size. Only pyzmq can send it."""
+        label = f"{self.record.name} {next(self._numbers)}".encode()
+        self.send((label, name_of_large(size, label)))
+
+    def reopen(self) -> None:
+        """Let a PUB or PUSH socket of pyzmq close after the queued messages, and open a new one."""
+        self._input.put(b"!\n")
 
     @property
     def has_crashed(self) -> bool:

@@ -9,7 +9,7 @@ import pytest
 
 from accounting import audit
 from accounting.record import Event, Fault, Frames, Kind, Program, Stored, Topic
-from middles import loopback, start_proxy
+from middles import Proxy, loopback
 from ports import PortBlock
 from waiting import wait_until
 
@@ -29,10 +29,10 @@ def fault(kind: Kind, program: str = "") -> Fault:
     return Fault(kind, since=18, struck=20.5, until=26, program=program)
 
 
-def topic_of(sender: str = "push", stored: Iterable[int] = ALL) -> Topic:
+def topic_of(sender: str = "push", stored: Iterable[int] = ALL, **facts: object) -> Topic:
     events = [Event(number, ">", message(number)) for number in ALL]
     messages = [Stored(100 + at, message(number), number + 0.1) for at, number in enumerate(stored)]
-    return Topic("topic", [Program("sender", sender, events=events)], messages)
+    return Topic("topic", [Program("sender", sender, events=events, **facts)], messages)
 
 
 def read(numbers: Iterable[int], kind: str = "sub", **facts: object) -> Topic:
@@ -55,7 +55,11 @@ def back_to(number: int) -> list[int]:
 
 
 KILL, STOP, NODES = fault(Kind.FRONT_KILL), fault(Kind.FRONT_STOP), fault(Kind.NODES)
-READER_KILL = fault(Kind.PROGRAM_KILL, "reader")
+PAUSE, RELOAD = fault(Kind.FRONT_PAUSE), fault(Kind.FRONT_RELOAD)
+READER_KILL, READER_CUT = fault(Kind.PROGRAM_KILL, "reader"), fault(Kind.LINK_CUT, "reader")
+READER_STALL = fault(Kind.PROGRAM_STALL, "reader")
+SENDER_CUT, SENDER_STALL = fault(Kind.LINK_CUT, "sender"), fault(Kind.LINK_STALL, "sender")
+CLOSE = fault(Kind.SOCKET_CLOSE, "sender")
 
 # Each case has a record, a fault, and the promise that is broken, or None.
 CASES = {
@@ -65,6 +69,16 @@ CASES = {
     "PUSH loses before the window": (topic_of(stored=without(*range(17, 21))), KILL, 2),
     "PUSH loses before a stored one": (topic_of(stored=without(19)), KILL, 2),
     "PUSH loses its own queue": (topic_of(stored=without(*range(20, 26))), KILL, 2),
+    "PUSH loses at a reload": (topic_of(stored=without(20), stops_cleanly=False), RELOAD, 2),
+    "PUSH is cut off by SIGTERM": (topic_of(stored=without(20), stops_cleanly=False), STOP, None),
+    "PUSH loses with its link": (topic_of(stored=without(20)), SENDER_CUT, None),
+    "PUSH loses with another's link": (topic_of(stored=without(20)), READER_CUT, 2),
+    "PUSH loses in a stall": (topic_of(stored=without(22)), SENDER_STALL, 2),
+    "with heartbeats it may": (topic_of(stored=without(22), has_heartbeat=True), PAUSE, None),
+    "but not with the nodes": (topic_of(stored=without(22), has_heartbeat=True), NODES, 2),
+    "PUSH loses as it lingers": (topic_of(stored=without(20)), CLOSE, 2),
+    "PUSH closes at once": (topic_of(stored=without(20), lingers=False), CLOSE, None),
+    "PUB loses with the nodes": (topic_of("pub", without(22)), NODES, 2),
     "PUB loses until it is connected": (topic_of("pub", without(*range(20, 26))), STOP, None),
     "PUB loses after that": (topic_of("pub", without(*range(20, 28))), STOP, 2),
     "stored twice": (topic_of(stored=back_to(20)), KILL, 2),
@@ -72,24 +86,36 @@ CASES = {
     "stored, and never sent": (topic_of(stored=range(41)), KILL, 1),
     "SUB misses while it is away": (read(without(20, 21)), KILL, None),
     "SUB misses while it is connected": (read(without(20, 21)), NODES, 4),
+    "SUB misses at a reload": (read(without(20, 21)), RELOAD, 4),
     "SUB gets one twice": (read(back_to(20)), KILL, 4),
     "SUB misses the end": (read(range(39)), KILL, 4),
     "SUB gets what does not match": (read(ALL, prefix=b"sender 1"), KILL, 1),
     "a name misses in a crash": (named(without(20)), KILL, 5),
-    "a name without receipts does": (named(without(20), gives_receipts=False), KILL, None),
-    "but not at SIGTERM": (named(without(20), gives_receipts=False), STOP, 5),
-    "a name loses its queue": (named(without(19, 20)), READER_KILL, None),
-    "a name loses what came later": (named(without(20, 21)), READER_KILL, 5),
-    "a name loses by another's end": (named(without(20)), fault(Kind.PROGRAM_KILL, "other"), 5),
-    "a name loses despite resend": (named(without(19, 20), resend=5), READER_KILL, 5),
-    "a name gets the unconfirmed again": (named(back_to(19)), KILL, None),
-    "a name goes back too far": (named(back_to(10)), KILL, 5),
+    "a name without receipts misses": (named(without(20), gives_receipts=False), KILL, 5),
+    "a name loses its queue": (named(without(19, 20)), READER_KILL, 5),
+    "without resend it may": (named(without(19, 20), resend=0), READER_KILL, None),
+    "but not what came later": (named(without(20, 21), resend=0), READER_KILL, 5),
+    "nor with its link": (named(without(20), resend=0), READER_CUT, 5),
+    "nor by another's end": (named(without(20), resend=0), fault(Kind.PROGRAM_KILL, "other"), 5),
+    "a name loses within its resend": (named(without(19, 20), resend=5), READER_KILL, 5),
+    "a name gets the unconfirmed again": (named(back_to(19), resend=0), KILL, None),
+    "a name goes back too far": (named(back_to(10), resend=3), KILL, 5),
     "a name goes back by its resend": (named(back_to(10), resend=10), KILL, None),
-    "a name goes back in a stall": (named(back_to(19)), fault(Kind.PROGRAM_STALL, "reader"), 5),
-    "PULL loses its queue": (read(without(20), "pull"), READER_KILL, None),
-    "PULL misses in a crash": (read(without(20), "pull"), KILL, 5),
-    "PULL gets an unconfirmed one again": (read(back_to(19), "pull"), KILL, None),
-    "PULL gets an old one again": (read([*range(21), 3, *range(21, 40)], "pull"), KILL, 6),
+    "a name goes back with its link": (named(back_to(10)), READER_CUT, None),
+    "a name goes back in a stall": (named(back_to(19)), READER_STALL, 5),
+    "a name with heartbeats does": (named(back_to(19), has_heartbeat=True), READER_STALL, None),
+    "a name goes back with the nodes": (named(back_to(19)), NODES, 5),
+    "a name goes back in a pause": (named(back_to(19)), PAUSE, 5),
+    "a name goes back at a reload": (named(back_to(19)), RELOAD, 5),
+    "an acknowledged one returns": (named(back_to(10), acknowledges=True), READER_KILL, 5),
+    "after a reconnect it may": (named(back_to(10), acknowledges=True), KILL, None),
+    "PULL loses its queue": (read(without(20), "pull"), READER_KILL, 5),
+    "PULL without resend may": (read(without(20), "pull", resend=0), READER_KILL, None),
+    "PULL misses in a crash": (read(without(20), "pull", resend=0), KILL, 5),
+    "PULL gets an unconfirmed one again": (read(back_to(19), "pull", resend=0), KILL, None),
+    "PULL goes back by its resend": (read(back_to(10), "pull", resend=10), READER_KILL, None),
+    "PULL goes back too far": (read(back_to(3), "pull", resend=3), READER_KILL, 6),
+    "PULL goes back with the nodes": (read(back_to(19), "pull"), NODES, 6),
 }
 
 
@@ -102,6 +128,15 @@ def test_a_record_is_judged_by_its_fault(case):
     topic, its_fault, promise = CASES[case]
     assert broken_promises(topic, its_fault) == ({promise} if promise else set())
     assert broken_promises(topic), "without a fault, nothing is excused"
+
+
+@pytest.mark.parametrize("sender", ["push", "pub"])
+def test_a_crash_excuses_older_messages_only_if_the_front_could_not_read_them(sender):
+    topic = topic_of(sender, without(*range(12, 21)))
+    crash = Fault(Kind.FRONT_KILL, since=10, struck=20.5, until=26)
+    for kind, promises in (Kind.NODES, {2}), (Kind.FRONT_PAUSE, set()):
+        earlier = Fault(kind, since=10, struck=11.5, until=26)
+        assert broken_promises(topic, earlier, crash) == promises
 
 
 def call(got: list[Frames], stored: list[Frames], runs: int = 1, is_stored: bool = True) -> Topic:
@@ -141,11 +176,11 @@ def test_a_reply_must_be_the_stored_one(topic, promises):
     assert broken_promises(topic) == promises
 
 
-def test_the_losses_of_zmq_proxy_for_a_stalled_subscriber_are_found(start_peer, tmp_path):
+def test_the_losses_of_zmq_proxy_for_a_stalled_subscriber_are_found(start_peer):
     with contextlib.ExitStack() as stack:
         ports = stack.enter_context(contextlib.closing(PortBlock()))
         near, far = loopback(ports.take()), loopback(ports.take())
-        stack.callback(start_proxy(tmp_path / "proxy.log", ("xsub", near), ("xpub", far)).kill)
+        stack.callback(Proxy("news", f"@{near}", f"@{far}").close)
         publisher = start_peer("pyzmq", "pub", near)
         stalled, witness = (start_peer("pyzmq", "sub", far) for _ in range(2))
 

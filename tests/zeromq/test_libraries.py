@@ -10,16 +10,12 @@ from typing import NamedTuple
 import pytest
 
 from accounting.record import Frames, Topic, split_envelope
-from middles import Fronts, loopback, start_proxy
+from cluster_fixtures import SMALL_FILES
+from middles import Fronts, Proxy, loopback
 from peers import GENERAL_LIBRARIES, LIBRARIES, Peer
 from ports import PortBlock
 from waiting import scaled, wait_until
 
-PROXY_TYPES = {
-    "news": ("xsub", "xpub"),
-    "jobs": ("pull", "push"),
-    "calls": ("router", "dealer"),
-}
 LARGE = (b"large", bytes(range(256)) * 1024, b"end")
 
 
@@ -36,7 +32,7 @@ def start_front(make_cluster, tmp_path_factory) -> Iterator[Callable[..., tuple[
     with contextlib.ExitStack() as stack:
 
         def start(topic: str, is_ipc: bool = False, **keys: object) -> tuple[Fronts, str]:
-            cluster = make_cluster(1)
+            cluster = make_cluster(1, settings=f"{SMALL_FILES}history: keep\n")
             ipc = f"ipc://{tmp_path_factory.mktemp('ipc')}/bus"
             address = ipc if is_ipc else loopback(cluster.take_port())
             fronts = Fronts(cluster, [{"topic": topic, "bind": address, **keys}])
@@ -49,7 +45,7 @@ def start_front(make_cluster, tmp_path_factory) -> Iterator[Callable[..., tuple[
 
 
 @pytest.fixture(params=["proxy", "front"])
-def open_middle(request, start_front, tmp_path) -> Iterator[Callable[[str], Ends]]:
+def open_middle(request, start_front) -> Iterator[Callable[[str], Ends]]:
     """Starts the middle for the pattern of a topic."""
     with contextlib.ExitStack() as stack:
 
@@ -59,8 +55,7 @@ def open_middle(request, start_front, tmp_path) -> Iterator[Callable[[str], Ends
                 return Ends(address, address)
             ports = stack.enter_context(contextlib.closing(PortBlock()))
             ends = Ends(loopback(ports.take()), loopback(ports.take()))
-            sockets = zip(PROXY_TYPES[topic], ends, strict=True)
-            stack.callback(start_proxy(tmp_path / "proxy.log", *sockets).kill)
+            stack.callback(Proxy(topic, f"@{ends.near}", f"@{ends.far}").close)
             return ends
 
         yield start

@@ -4,16 +4,26 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
+from itertools import pairwise
+from typing import NamedTuple
 
 from . import causes
 from .causes import CONFIRM_S, Cause, Findings, describe
 from .record import Frames, Program, Topic
 
-DOUBLES = (causes.UNCONFIRMED, causes.LEASE_ENDED)
+# Without receipts, the front must allow for what a library has read and not queued yet.
+READ_BUFFER_MESSAGES = 1000
 
 
 def _causes_of_miss(reader: Program) -> list[Cause]:
-    return [causes.IN_THE_QUEUE if reader.gives_receipts else causes.NO_RECEIPT]
+    return [causes.BEYOND_RESEND] if reader.resend < reader.queue else []
+
+
+def _held_back(reader: Program) -> int:
+    """Return how many confirmed messages may come again: `resend`, and two outside the queue."""
+    if reader.type == "rep" or not reader.resend:
+        return 0
+    return reader.resend + 2 + (0 if reader.gives_receipts else READ_BUFFER_MESSAGES)
 
 
 class _Subscription:
@@ -55,7 +65,7 @@ class _Subscription:
         for position in gap:
             time = self._times[position]
             # With `resend`, a message is lost only if that many later ones were sent too.
-            newest = self._time_of(position + reader.resend)
+            newest = self._time_of(position + reader.resend) if reader.is_named else time
             if explain(allowed, [reader], time, newest, struck_by=seen_at):
                 continue
             if not explain([causes.PRUNED], [], time):
@@ -64,9 +74,10 @@ class _Subscription:
 
     def _check_return(self, position: int, expected: int, seen_at: float) -> None:
         reader = self._reader
-        oldest_unconfirmed = self._time_of(position + reader.resend + bool(reader.resend))
+        is_exact = reader.acknowledges and not self._findings.may_have_reconnected(reader, seen_at)
+        oldest_unconfirmed = self._time_of(position + (0 if is_exact else _held_back(reader)))
         if not reader.is_named or not self._findings.explain(
-            DOUBLES,
+            [causes.UNCONFIRMED],
             [reader],
             oldest_unconfirmed + CONFIRM_S,
             seen_at,
@@ -81,23 +92,45 @@ def check_subscriber(topic: Topic, reader: Program, findings: Findings) -> None:
     _Subscription(topic, reader, findings).check()
 
 
+class _Delivery(NamedTuple):
+    time: float
+    member: Program
+    final_at: float  # Then the member had got so many later messages that this one was finished.
+
+
+def _deliveries_of(members: list[Program]) -> dict[Frames, list[_Delivery]]:
+    deliveries = defaultdict(list)
+    for member in members:
+        events = member.received()
+        for at, event in enumerate(events):
+            later = at + _held_back(member)
+            final_at = events[later].time if later < len(events) else math.inf
+            deliveries[event.frames].append(_Delivery(event.time, member, final_at))
+    return deliveries
+
+
+def _explain_repeat(first: _Delivery, second: _Delivery, findings: Findings) -> bool:
+    allowed = [causes.UNCONFIRMED, *([causes.LEASE_ENDED] if first.member.type == "rep" else [])]
+    if findings.explain(
+        allowed, [first.member], first.final_at + CONFIRM_S, first.time, struck_by=second.time
+    ):
+        return True
+    # A socket keeps its queue when its connection ends, so the first copy may be taken last.
+    return findings.explain(allowed, [second.member], first.time, second.time, struck_by=first.time)
+
+
 def check_deliveries(topic: Topic, members: list[Program], findings: Findings) -> set[Frames]:
     """Check that a group got only stored messages, and twice only for a cause. Return them all."""
     times = topic.times()
-    deliveries: dict[Frames, list[tuple[float, Program]]] = defaultdict(list)
-    for member in members:
-        for event in member.received():
-            deliveries[event.frames].append((event.time, member))
-
+    deliveries = _deliveries_of(members)
     for frames, each in deliveries.items():
+        subject = describe(frames)
         if frames not in times:
-            findings.violate(1, each[0][1].name, f"got {describe(frames)}, which is not stored")
+            findings.violate(1, each[0].member.name, f"got {subject}, which is not stored")
             continue
-        each.sort(key=lambda delivery: delivery[0])
-        for (earlier, first), (later, _) in zip(each, each[1:], strict=False):
-            oldest = earlier + CONFIRM_S
-            if not findings.explain(DOUBLES, [first], oldest, times[frames], struck_by=later):
-                text = f"{describe(frames)} was delivered at {earlier:.3f} and at {later:.3f}"
+        for first, second in pairwise(sorted(each, key=lambda delivery: delivery.time)):
+            if not _explain_repeat(first, second, findings):
+                text = f"{subject} was delivered at {first.time:.3f} and at {second.time:.3f}"
                 findings.violate(6, topic.name, text)
     return set(deliveries)
 

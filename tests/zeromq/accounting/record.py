@@ -10,6 +10,7 @@ from typing import NamedTuple
 Frames = tuple[bytes, ...]
 SENT, RECEIVED, GAVE_UP = ">", "<", "!"
 SENDERS = ("pub", "xpub", "push", "req", "dealer")
+DEFAULT_QUEUE = 1000  # of a socket, and also the default of `resend`
 
 
 class Event(NamedTuple):
@@ -45,7 +46,12 @@ class Program:
     gives_receipts: bool = True  # It speaks ZMTP 3.1.
     prefix: bytes = b""
     is_named: bool = False  # Its entry has `subscriber`.
-    resend: int = 0  # of its entry
+    resend: int = DEFAULT_QUEUE  # of its entry
+    queue: int = DEFAULT_QUEUE  # its RCVHWM
+    acknowledges: bool = False  # It subscribes to the prefix "\xffdone" after each message.
+    has_heartbeat: bool = False  # So a stall of either side can end its connection.
+    lingers: bool = True  # Closing its socket waits until the queue is sent.
+    stops_cleanly: bool = True  # With a default socket and small messages, none is half written.
     events: list[Event] = field(default_factory=list)
 
     def sent(self, first_event: int = 0) -> list[Event]:
@@ -96,6 +102,10 @@ class Kind(enum.Enum):
     FRONT_KILL = "the front crashes"
     FRONT_STOP = "the front gets SIGTERM, or another one takes over"
     FRONT_PAUSE = "the front gets SIGSTOP"
+    FRONT_RELOAD = "the front gets SIGHUP, and reads its edited file"
+    LINK_CUT = "the connection between a program and the front is reset"
+    LINK_STALL = "that connection passes nothing for a while"
+    SOCKET_CLOSE = "a sender closes its socket, and opens a new one"
     PROGRAM_START = "a program starts for the first time"
     PROGRAM_KILL = "a program is killed, and starts again"
     PROGRAM_STALL = "a program is paused, or takes no messages from its socket"
@@ -110,5 +120,5 @@ class Fault:
     since: float  # All earlier messages were seen to have arrived before the fault struck.
     struck: float  # For a kill: the last moment at which the process can have run.
     until: float = math.inf  # All programs were seen to work again.
-    program: str = ""  # the name, for a fault of a program
+    program: str = ""  # the name, for a fault of a program or of its link
     text: str = ""

@@ -29,6 +29,11 @@ def check_senders(topic: Topic, findings: Findings) -> None:
 
 def _causes_of_loss(sender: Program) -> list[Cause]:
     found = [causes.ON_ITS_WAY, causes.NEVER_LEFT]
+    if not sender.stops_cleanly:
+        found.append(causes.HALF_WRITTEN)
+    # The answer to a heartbeat resets a connection that the sender has closed.
+    if not sender.lingers or sender.has_heartbeat:
+        found.append(causes.CLOSED_EARLY)
     if sender.type != "push":
         found.append(causes.UNCONNECTED)
     return found

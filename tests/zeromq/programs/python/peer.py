@@ -1,15 +1,19 @@
 """A program on pyzmq: peer.py TYPE ADDRESS [PREFIX]. tests/zeromq/README.md describes its lines.
 
-It binds an address that begins with @.
+It binds an address that begins with @. The variable SOCKET_OPTIONS may have options in JSON, and
+with ACKNOWLEDGE, a SUB socket acknowledges each message.
 """
 
+import json
 import os
 import sys
 import time
 
 import zmq
+from large_frames import abbreviated, expanded
 
 REPLY_TIMEOUT_MS = 5000
+REOPEN = b"!\n"
 
 
 def report(event: str, frames: list[bytes]) -> None:
@@ -24,6 +28,8 @@ def frames_of(line: bytes) -> list[bytes]:
 
 def open_socket(kind: str, address: str) -> zmq.SyncSocket:
     socket = zmq.Context.instance().socket(zmq.SocketType[kind.upper()])
+    for name, value in json.loads(os.environ.get("SOCKET_OPTIONS", "{}")).items():
+        setattr(socket, name, value.encode() if isinstance(value, str) else value)
     if address.startswith("@"):
         socket.bind(address[1:])
     else:
@@ -33,11 +39,11 @@ def open_socket(kind: str, address: str) -> zmq.SyncSocket:
 
 def send(socket: zmq.SyncSocket, frames: list[bytes]) -> None:
     report(">", frames)
-    socket.send_multipart(frames)
+    socket.send_multipart([expanded(frame) for frame in frames])
 
 
 def receive(socket: zmq.SyncSocket) -> list[bytes]:
-    frames = socket.recv_multipart()
+    frames = [abbreviated(frame) for frame in socket.recv_multipart()]
     report("<", frames)
     return frames
 
@@ -66,6 +72,17 @@ def ask_without_waiting(socket: zmq.SyncSocket) -> None:
                 return
 
 
+def send_lines(socket: zmq.SyncSocket, kind: str, address: str) -> None:
+    for line in sys.stdin.buffer:
+        if line != REOPEN:
+            send(socket, frames_of(line))
+            continue
+        report("!", [])
+        socket.close()
+        socket.context.term()  # It waits for as long as the socket lingers.
+        socket = open_socket(kind, address)
+
+
 def main(kind: str, address: str, prefix: str = "") -> None:
     if kind == "req":
         ask(address)
@@ -79,6 +96,8 @@ def main(kind: str, address: str, prefix: str = "") -> None:
     if kind in ("sub", "xsub", "pull"):
         while True:
             receive(socket)
+            if "ACKNOWLEDGE" in os.environ:
+                socket.subscribe(b"\xffdone")
     elif kind == "rep":
         while True:
             request = receive(socket)
@@ -86,8 +105,7 @@ def main(kind: str, address: str, prefix: str = "") -> None:
     elif kind == "dealer":
         ask_without_waiting(socket)
     else:
-        for line in sys.stdin.buffer:
-            send(socket, frames_of(line))
+        send_lines(socket, kind, address)
 
 
 if __name__ == "__main__":
