@@ -270,7 +270,7 @@ def test_a_new_req_socket_with_an_old_id_gets_no_old_reply(bus, front):
     assert second.recv() == b"NEW"
 
 
-def test_a_req_socket_gets_its_reply_after_its_connection_has_broken(bus, front):
+def test_a_req_socket_gets_its_reply_although_the_front_missed_the_end_of_its_link(bus, front):
     def connect():
         peer = bus.raw(front.address)
         peer.socket.sendall(peer.greeting())
@@ -281,9 +281,12 @@ def test_a_req_socket_gets_its_reply_after_its_connection_has_broken(bus, front)
     first = connect()
     first.send(b"", b"call")
     front.wait_stored(1)
-    leave(front, first, REQ=0)
+    second = connect()
+    while not first.next_frame()[1].startswith(b"\x04PING"):
+        pass
+    leave(front, first, REQ=1)  # That is how its machine answers.
     answer(bus.connect(zmq.REP, front.addresses[1]), b"reply")
-    assert connect().receive() == [b"", b"reply"]
+    assert second.receive() == [b"", b"reply"]
 
 
 # --- attempts -------------------------------------------------------------------------------------

@@ -18,7 +18,7 @@ Caller::~Caller() {
 
 void Caller::ask(zmtp::Event event, zmtp::Frames frames, zmtp::SocketType type) {
   const std::size_t body_at = envelope_size(frames, event == zmtp::Event::message);
-  Request& request = unstored_.emplace_back();
+  Request& request = unstored_.emplace_back(Request{.serial = ++last_serial_});
   // A REQ socket would take a further reply for that to its next request.
   request.takes_further_replies = type == zmtp::SocketType::dealer && parts_.replies != nullptr;
   for (const std::string_view frame : frames.first(body_at)) {
@@ -33,15 +33,18 @@ void Caller::ask(zmtp::Event event, zmtp::Frames frames, zmtp::SocketType type) 
   const auto value = stored_value(event, frames.subspan(is_verbatim ? 0 : body_at), is_verbatim,
                                   entry.tally, buffer);
   if (value) {
-    parts_.publisher.add(*value, buffer,
-                         callbacks_.guarded([this](Revision number) { on_stored(number); }));
+    const auto stored = [this, serial = request.serial](Revision number) {
+      on_stored(serial, number);
+    };
+    parts_.publisher.add(*value, callbacks_.guarded(stored));
   } else {
     request.is_refused = true;
     answer_refused();
   }
 }
 
-void Caller::on_stored(Revision number) {
+void Caller::on_stored(std::uint64_t serial, Revision number) {
+  while (unstored_.front().serial != serial) refuse_first();
   Request request = std::move(unstored_.front());
   unstored_.pop_front();
   if (parts_.replies) {
@@ -58,11 +61,16 @@ void Caller::on_stored(Revision number) {
 }
 
 void Caller::answer_refused() {
-  while (!unstored_.empty() && unstored_.front().is_refused) {
-    Request request = std::move(unstored_.front());
-    unstored_.pop_front();
-    reply(std::move(request), SharedBytes(std::string("error: too large")));
-  }
+  while (!unstored_.empty() && unstored_.front().is_refused) refuse_first();
+}
+
+// The publisher passes over a request that damage to the journal has taken.
+void Caller::refuse_first() {
+  Request request = std::move(unstored_.front());
+  unstored_.pop_front();
+  const std::string cause =
+      request.is_refused ? "too large" : "the front's journal has lost the request";
+  reply(std::move(request), SharedBytes("error: " + cause));
 }
 
 void Caller::on_answer(Revision number, const client::Answer& answer) {

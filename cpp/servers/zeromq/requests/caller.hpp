@@ -45,14 +45,16 @@ class Caller {
  private:
   struct Request {
     std::string envelope;  // in ZMTP
+    std::uint64_t serial = 0;
     bool is_refused = false;
     bool takes_further_replies = false;
     client::Replies::Ticket ticket = 0;
   };
 
-  void on_stored(Revision number);
+  void on_stored(std::uint64_t serial, Revision number);
   void on_answer(Revision number, const client::Answer& answer);
   void answer_refused();
+  void refuse_first();
   void reply(Request request, SharedBytes value,
              std::optional<client::StoredReply> stored = std::nullopt);
 
@@ -62,6 +64,7 @@ class Caller {
 
   std::deque<Request> unstored_;
   std::map<Revision, Request> at_workers_;
+  std::uint64_t last_serial_ = 0;
   std::size_t request_bytes_ = 0;
 };
 using Callers = std::list<Caller>;

@@ -33,7 +33,7 @@ Requester::~Requester() {
 bool Requester::accepts_input() const {
   std::size_t unanswered = 0;
   for (const Caller& caller : callers_) unanswered += caller.unanswered();
-  return !parts_.publisher.backlog().is_full() && unanswered < kRequestsMax &&
+  return !parts_.publisher.is_full() && unanswered < kRequestsMax &&
          bytes_of(callers_) < kRequesterBytesMax;
 }
 
