@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/engine/replica_impl.hpp"
+#include "core/kv/topics/queues.hpp"
 
 namespace paxledger::engine {
 
@@ -76,7 +77,7 @@ Status Replica::Impl::status(Instant now) const {
   status.data_limit_node = limit.node;
   status.data_full = limit.is_reached_by(status.data_bytes);
   const NodeLimit budget = message_limit_.lowest(voters_);
-  status.message_bytes = applied_.store().runs().totals().bytes;
+  status.message_bytes = kv::budgeted_bytes(applied_.store().tree(), applied_.store().runs());
   status.message_bytes_max = budget.bytes;
   status.message_limit_node = budget.node;
   status.queued_commands = requests_.queued();

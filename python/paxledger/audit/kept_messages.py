@@ -12,11 +12,13 @@ from .tree import STATE_PREFIX, Entry
 
 RUNS_PREFIX = STATE_PREFIX + b"directory/"
 BATCH_MESSAGES_MAX = 4000
+QUEUE_PAGE_RANGES_MAX = 40
 READERS_MAX = 10_000  # A topic with as many groups or subscribers finishes nothing.
 
 _PAGE = re.compile(rb"([^#]+)#topic/(part/|)published(.{8})", re.DOTALL)
 _KEY = re.compile(rb"([^#]+)#(topic|subscriber)/(.*)", re.DOTALL)
 _GROUP_KEY = re.compile(rb"group/([^#]+)#(cursor|(?:open|delayed|dead|range)/0\d{19})")
+_QUEUE_PAGE_KEY = re.compile(rb"group/([^#]+)#queued/0\d{19}/(0\d{19})")
 _LARGE_KEY = re.compile(rb"large/(0\d{19})")
 
 
@@ -34,6 +36,14 @@ class Run:
 def _number_in(text: bytes) -> int:
     found = re.search(rb"\d{1,20}", text)
     return int(found[0]) if found else 0
+
+
+def _queued_in_page(first: int, value: bytes) -> Iterator[int]:
+    numbers = [int(each) for each in re.findall(rb"\d{1,20}", value)][: 2 * QUEUE_PAGE_RANGES_MAX]
+    for gap, count in zip(numbers[::2], numbers[1::2], strict=False):
+        end = first + gap + min(count, BATCH_MESSAGES_MAX)
+        yield from range(first + gap, end)
+        first = end
 
 
 def _runs_of_page(value: bytes, is_head: bool) -> Iterator[Run]:
@@ -71,6 +81,8 @@ class Topic:
             self.is_transient = True
         elif large := _LARGE_KEY.fullmatch(name):
             self.parts_of[int(large[1])] = [_number_in(each) for each in value.split(b",")]
+        elif page := _QUEUE_PAGE_KEY.fullmatch(name):
+            self.given[page[1]].update(_queued_in_page(int(page[2]), value))
         elif (key := _GROUP_KEY.fullmatch(name)) and key[2] == b"cursor":
             self.cursors[key[1]] = _number_in(value)
         elif key:

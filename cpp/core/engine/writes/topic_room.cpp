@@ -5,6 +5,7 @@
 
 #include "base/bytes.hpp"
 #include "core/engine/step.hpp"
+#include "core/kv/topics/queues.hpp"
 
 namespace paxledger::engine {
 namespace {
@@ -58,7 +59,7 @@ kv::RunIndex::Totals runs_of(const kv::StateMachine& store, const kv::TopicKeys&
 }
 
 std::uint64_t disk_bytes_of(const kv::StateMachine& store, std::string_view topic) {
-  return runs_of(store, kv::TopicKeys(topic)).bytes;
+  return kv::budgeted_bytes(store.tree(), store.runs(), kv::TopicKeys(topic));
 }
 
 std::uint64_t memory_bytes_of(const kv::StateMachine& store, std::string_view name) {
@@ -128,12 +129,14 @@ std::optional<Publishing> Publishing::of(const kv::Operation& operation,
 std::optional<Shortage> TopicRoom::shortage_of(const Publishing& publishing,
                                                InFlight in_flight) const {
   using enum Shortage::Kind;
-  const SharedSpace disk{budget.bytes, 0, store.runs().totals().bytes + in_flight.disk_bytes};
+  SharedSpace disk{budget.bytes, 0, store.runs().totals().bytes + in_flight.disk_bytes};
   const SharedSpace memory{data_limit.bytes, data_limit.bytes / 16,
                            store.memory_bytes() + in_flight.memory_bytes};
   // No topic is larger than all of them, which saves the searches far from the limits.
   const bool is_disk_short = !disk.has_room_for(disk.used, publishing);
   const bool is_memory_short = !memory.has_room_for(memory.used, publishing);
+  if (is_disk_short)
+    disk.used = kv::budgeted_bytes(store.tree(), store.runs()) + in_flight.disk_bytes;
   for (std::uint32_t i = 0; i < publishing.topics.size(); ++i) {
     const std::string_view topic = publishing.topics[i];
     if (is_disk_short &&
@@ -175,7 +178,7 @@ std::string TopicRoom::explain(Shortage shortage, const kv::Operation& operation
            rest_in_words(data_limit, store.memory_bytes()) +
            "; let its groups catch up, purge it, or raise limits.data_bytes";
   }
-  const std::string rest = rest_in_words(budget, store.runs().totals().bytes);
+  const std::string rest = rest_in_words(budget, kv::budgeted_bytes(store.tree(), store.runs()));
   if (publishing->restores) {
     return "the messages of " + name + " do not fit into the budget for messages: " + rest +
            "; give that node a larger disk or a higher limits.message_bytes";

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "core/kv/topics/commands.hpp"
+#include "core/kv/topics/queues.hpp"
 #include "core/kv/topics/ranges.hpp"
 #include "core/kv/topics/topic_writer.hpp"
 
@@ -76,7 +77,10 @@ struct Editing {
          {group.open_prefix(), group.held_prefix(), group.delayed_prefix(), group.dead_prefix()}) {
       writes.remove(Keys::of(numbered_keys(prefix, Revision(edit.first))));
     }
-    if (writes.version() >= kRunsVersion) forget_ranges_from(writes, group, Revision(edit.first));
+    if (writes.version() >= kRunsVersion) {
+      forget_ranges_from(writes, group, Revision(edit.first));
+      return_queues(writes, group);
+    }
     begin_at_first();
   }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/kv/runs/run_list.hpp"
+#include "core/kv/topics/queues.hpp"
 #include "core/kv/topics/ranges.hpp"
 
 namespace paxledger::kv {
@@ -77,12 +78,21 @@ GivenMessages GivenMessages::in(const Tree& tree, const TopicKeys& topic,
     }
     given.work += 1 + count;
   };
+  const auto collect_queued = [&](const Queue& queue, std::size_t group) {
+    const std::vector<NumberRange> ranges = queue.ranges_in(tree, given.covered, count_max);
+    for (const NumberRange each : ranges)
+      given.marks.push_back({.numbers = each, .group = group, .is_range = true});
+    if (ranges.size() == count_max)
+      given.covered.last = std::min(given.covered.last, ranges.back().last);
+    given.work += 1 + ranges.size();
+  };
   for (std::size_t i = 0; i < groups.size(); ++i) {
     const GroupKeys& keys = groups[i].keys;
     collect(keys.open_prefix(), {.group = i});
     collect(keys.delayed_prefix(), {.group = i});
     collect(keys.dead_prefix(), {.group = i, .is_dead = true});
     collect(keys.range_prefix(), {.group = i, .is_range = true});
+    for (const Queue& queue : queues_of(tree, keys)) collect_queued(queue, i);
   }
   if (const auto later = list.first_in({given.covered.last.next(), range.last}))
     given.next = later->first;

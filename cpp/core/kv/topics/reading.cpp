@@ -5,6 +5,7 @@
 #include "core/kv/runs/published.hpp"
 #include "core/kv/runs/run_list.hpp"
 #include "core/kv/topics/failure_limit.hpp"
+#include "core/kv/topics/queues.hpp"
 #include "core/kv/topics/ranges.hpp"
 
 namespace paxledger::kv {
@@ -81,6 +82,8 @@ std::vector<Revision> ready_messages(const Tree& tree, const GroupKeys& group,
   for (const NumberRange range : GivenRanges::of(tree, group).returned) {
     if (ready.size() < count_max) ready.push_back(range.first);
   }
+  if (const auto queued = first_of_returned_queues(tree, group); queued && ready.size() < count_max)
+    ready.push_back(*queued);
   const Revision last = GroupKeys::parse_cursor(cursor.value_or(Entry()).value);
   const std::vector<Run> runs = RunList(tree, group.topic.prefix)
                                     .runs_in({last.next(), kNumberMax}, count_max - ready.size());

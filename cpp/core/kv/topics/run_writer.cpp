@@ -179,8 +179,13 @@ bool RunWriter::discard(NumberRange range) {
 
   std::vector<GroupPlace> groups = groups_of(writes_.tree(), keys_, kAckingGroupsMax);
   std::erase_if(groups, [](const GroupPlace& group) { return !group.cursor; });
-  const GivenMessages given = GivenMessages::in(writes_.tree(), keys_, groups, now);
+  GivenMessages given = GivenMessages::in(writes_.tree(), keys_, groups, now);
   writes_.block_work().keys += given.work;
+  // A range without a key is in a queue (queues.hpp). Its messages were delivered, so none is lost.
+  std::erase_if(given.marks, [&](const GivenMessages::Mark& mark) {
+    return mark.is_range &&
+           !writes_.find(with_number(groups[mark.group].keys.range_prefix(), mark.numbers.last));
+  });
   const NumberRange handed_out{Revision(1), lowest_cursor(groups)};
   std::uint64_t finished = 0;
   for (const NumberRange done : given.gaps())

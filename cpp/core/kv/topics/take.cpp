@@ -11,12 +11,18 @@
 
 #include "core/kv/topics/commands.hpp"
 #include "core/kv/topics/failure_limit.hpp"
+#include "core/kv/topics/queues.hpp"
 #include "core/kv/topics/ranges.hpp"
 #include "core/kv/topics/run_writer.hpp"
 #include "core/kv/topics/taking.hpp"
 
 namespace paxledger::kv {
 namespace {
+
+// Those above the cursor count as new.
+bool has_returned_singles(const std::vector<Entry>& returned, Revision cursor) {
+  return !returned.empty() && number_in(returned.front().key) <= cursor;
+}
 
 // Chooses the messages that a member gets. It changes nothing.
 class Selection {
@@ -38,7 +44,10 @@ class Selection {
       }
     }
     // Further messages may have come back, and new ones must not overtake them.
-    if (returned.size() == kMessagesAtOnceMax && !taken.is_held_back) {
+    const bool has_further =
+        returned.size() == kMessagesAtOnceMax ||
+        (has_returned_singles(returned, last) && first_of_returned_queues(tree, group));
+    if (has_further && !taken.is_held_back) {
       taken.has_more = true;
     } else if (last < kNumberMax && !has_too_many_failures(tree, group)) {
       add_new(list_.runs_in({last.next(), kNumberMax}, room_ + 1));
@@ -58,10 +67,12 @@ class Selection {
     if (number > cursor) return;  // somebody has moved the cursor back, so it counts as new
     const std::optional<Run> message = list_.first_in({number, number});
     const std::uint64_t attempts = attempts_in(open);
-    const bool is_used_up = request_.attempts_max != 0 && attempts >= request_.attempts_max;
+    const bool has_suspects = request_.attempts_max != kWithoutSuspects;
+    const bool is_used_up =
+        has_suspects && request_.attempts_max != 0 && attempts >= request_.attempts_max;
     if (!message || (is_used_up && detail_in(open) == kGivenAlone)) {
       given_up.emplace_back(number, attempts);
-    } else if (detail_in(open) == kGivenBack) {
+    } else if (!has_suspects || detail_in(open) == kGivenBack) {
       if (make_room(*message) > 0) taken.given.push_back({{number, number}, attempts + 1});
     } else if (request_.has_suspect) {
       taken.is_held_back = true;
@@ -263,6 +274,13 @@ CommandResult Take::run(WriteTransaction& writes) const {
     reopen(writes, group, ranges.returned);
     return result_of(writes, {.has_more = true});
   }
+  // Only a thousand messages of a queue have keys at a time.
+  if (first_of_returned_queues(writes.tree(), group) &&
+      !has_returned_singles(returned_messages(writes.tree(), group, 1), last)) {
+    reopen_returned_queue(writes, group, last);
+    return result_of(writes, {.has_more = true});
+  }
+  remove_empty_queues(writes, group);
   const Selection selection(writes.tree(), group, wanted, last, ranges.held);
   writes.block_work().keys += selection.work + selection.taken.given.size();
   for (const auto& [message, attempts] : selection.given_up) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/kv/topics/failure_limit.hpp"
+#include "core/kv/topics/queues.hpp"
 #include "core/kv/topics/ranges.hpp"
 #include "core/kv/topics/reading.hpp"
 #include "core/kv/topics_as_keys/status.hpp"
@@ -39,6 +40,13 @@ GroupStatus group_status(const Tree& tree, const RunIndex& index, const GroupKey
   }
   if (const NumberedWalk range(tree, group.range_prefix(), first); range)
     oldest = std::min(oldest, numbers_of_range(range.entry).first);
+  // The other messages of a queue may all be done, so they do not count.
+  for (const Queue& queue : queues_of(tree, group)) {
+    const Revision newest = queue.newest(tree);
+    if (queue.summary.unreceived == 0 || newest < first) continue;
+    (queue.is_held ? status.held : status.returned) += queue.summary.unreceived;
+    oldest = std::min(oldest, newest);
+  }
   status.oldest_ms = list.first_in({oldest, kNumberMax}).value_or(Run()).time_ms;
   return status;
 }
@@ -50,7 +58,7 @@ TopicStatus topic_status(const Tree& tree, const RunIndex& index, const TopicKey
           .messages = summary.count + count_numbered(tree, keys.message_prefix()),
           .delayed = tree.totals(KeyRange::of_prefix(keys.delayed_prefix())).keys,
           .retention = retention ? *retention : Retention(),
-          .bytes = summary.bytes + index.totals_of(keys.parts_prefix()).bytes,
+          .bytes = budgeted_bytes(tree, index, keys),
           .lost = summary.lost};
 }
 

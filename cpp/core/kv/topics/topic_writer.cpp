@@ -3,11 +3,24 @@
 #include <algorithm>
 #include <map>
 
+#include "core/kv/topics/queues.hpp"
 #include "core/kv/topics/run_writer.hpp"
 #include "core/kv/topics_as_keys/writer.hpp"
 #include "core/kv/transactions/evaluation.hpp"
 
 namespace paxledger::kv {
+namespace {
+
+// Adds the ranges that a page of a queue no longer has as they were.
+void add_unlisted(const Change& change, std::vector<NumberRange>& ranges) {
+  std::vector<NumberRange> listed;
+  if (change.after.get() != nullptr) listed = ranges_of_queue_page(change.after->entry());
+  for (const NumberRange range : ranges_of_queue_page(change.before->entry())) {
+    if (std::ranges::find(listed, range) == listed.end()) ranges.push_back(range);
+  }
+}
+
+}  // namespace
 
 std::unique_ptr<TopicWriter> TopicWriter::of(WriteTransaction& writes, std::string_view name) {
   if (writes.version() < kRunsVersion) return std::make_unique<as_keys::Writer>(writes, name);
@@ -112,19 +125,22 @@ void TopicWriter::set_timer(bool is_due) {
 }
 
 void follow_acknowledgements(WriteTransaction& writes) {
-  std::map<std::string_view, std::vector<Revision>> acknowledged;
+  std::map<std::string_view, std::vector<NumberRange>> acknowledged;
   for (const Change& change : writes.changes()) {
-    if (change.after.get() != nullptr || change.is_of_range()) continue;
+    if (change.before.get() == nullptr || change.is_of_range()) continue;
     const std::string_view key = change.before->entry().key;
-    if (!group_of(key).empty() && key.starts_with(GroupKeys::of(key).open_prefix()))
-      acknowledged[topic_of(key)].push_back(number_in(key));
+    if (group_of(key).empty()) continue;
+    if (writes.version() >= kRunsVersion && is_queue_page(key))
+      add_unlisted(change, acknowledged[topic_of(key)]);
+    if (change.after.get() == nullptr && key.starts_with(GroupKeys::of(key).open_prefix()))
+      acknowledged[topic_of(key)].push_back({number_in(key), number_in(key)});
   }
   writes.begin_computed();
   const std::uint64_t work_end = writes.block_work().keys + kBlockWorkMax.keys / 2;
-  for (const auto& [name, messages] : acknowledged) {
+  for (const auto& [name, ranges] : acknowledged) {
     const auto topic = TopicWriter::of(writes, name);
-    for (const Revision message : messages) {
-      if (writes.block_work().keys < work_end) topic->drop_if_acknowledged({message, message});
+    for (const NumberRange range : ranges) {
+      if (writes.block_work().keys < work_end) topic->drop_if_acknowledged(range);
     }
     topic->finish_drops();
   }

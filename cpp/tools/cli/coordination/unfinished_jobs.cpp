@@ -7,6 +7,7 @@
 #include "base/try.hpp"
 #include "client/bus/message_reads.hpp"
 #include "client/keys/scan.hpp"
+#include "core/kv/topics/queues.hpp"
 #include "core/kv/topics/ranges.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
 
@@ -68,6 +69,17 @@ struct KeptMessages {
   }
 };
 
+// Returns the messages that one key of the group lists.
+std::vector<kv::NumberRange> unfinished_in(const kv::GroupKeys& keys, const kv::Entry& entry) {
+  if (kv::is_queue_page(entry.key)) return kv::ranges_of_queue_page(entry);
+  if (entry.key.starts_with(keys.range_prefix())) return {kv::numbers_of_range(entry)};
+  const Revision number = kv::number_in(entry.key);
+  for (const std::string& prefix : {keys.open_prefix(), keys.held_prefix(), keys.delayed_prefix(), keys.dead_prefix()}) {
+    if (entry.key.starts_with(prefix)) return {{number, number}};
+  }
+  return {};
+}
+
 // Returns the revision of the state that it has read.
 Result<Revision> read_groups(client::Client& client, const kv::TopicKeys& topic, Groups& groups) {
   ASSIGN_OR_RETURN(scanned, client::scan(client, {.prefix = topic.groups_prefix()}));
@@ -79,12 +91,10 @@ Result<Revision> read_groups(client::Client& client, const kv::TopicKeys& topic,
       GroupProgress& group = groups[std::string(kv::group_of(key))];
       if (key == keys.cursor_key()) {
         group.cursor = kv::GroupKeys::parse_cursor(item.value.view());
-      } else if (key.starts_with(keys.range_prefix())) {
-        const kv::NumberRange range = kv::numbers_of_range({key, item.value.view()});
+      }
+      for (const kv::NumberRange range : unfinished_in(keys, {key, item.value.view()})) {
         for (Revision each = range.first; each <= range.last; each = each.next())
           group.unfinished.insert(each);
-      } else if (!key.starts_with(keys.holder_prefix())) {
-        group.unfinished.insert(kv::number_in(key));
       }
     }
   }
