@@ -1,30 +1,32 @@
 #include "servers/zeromq/workers/pull_workers.hpp"
 
-#include "servers/zeromq/workers/pull_worker.hpp"
+#include "servers/zeromq/workers/pull_pool.hpp"
 
 namespace paxledger::zeromq {
-namespace {
-
-// A group gives out at most 50,000 messages at a time. `resend` may keep this many of them held.
-constexpr std::uint64_t kHeldForResendMax = 40'000;
-
-}  // namespace
 
 PullWorkers::PullWorkers(const EntryParts& parts)
-    : parts_(parts), pool_(parts.services, parts.tally, parts.settings, 0) {}
+    : parts_(parts), pool_(std::make_unique<PullPool>(parts)) {}
+
+PullWorkers::~PullWorkers() = default;
+
+void PullWorkers::start() {
+  pool_->start();
+}
 
 std::unique_ptr<Role> PullWorkers::make_role(Connection& connection) {
-  if ((pool_.size() + 1) * parts_.settings.resend > kHeldForResendMax) {
-    connection.refuse(PeerRefusal::too_many_connections,
-                      "the PULL sockets times `resend` may be at most 40000; lower `resend`");
-    return nullptr;
-  }
-  return std::make_unique<PullWorker>(connection, pool_, parts_.settings.resend);
+  return std::make_unique<PullWorker>(connection, parts_, *pool_);
+}
+
+void PullWorkers::tick() {
+  pool_->tick();
 }
 
 void PullWorkers::add_to(EntryReport& report) const {
-  const std::string problem = pool_.problem();
-  if (!problem.empty()) report.warnings.push_back("its workers get no messages: " + problem);
+  pool_->add_to(report);
+}
+
+void PullWorkers::close() {
+  pool_->close();
 }
 
 }  // namespace paxledger::zeromq
