@@ -14,9 +14,10 @@ NamedSubscription::NamedSubscription(const Parts& parts, Shared& shared)
     : Subscription(parts),
       shared_(shared),
       receipts_(parts.connection, parts.services.loop, parts.entry, [this] { settle_soon(); }) {
-  std::optional<std::unique_ptr<NamedPlace>> left = shared_.absences.claim(receipts_);
+  std::optional<Left> left = shared_.absences.claim(receipts_);
   if (!left) return;
-  attach(std::move(*left));
+  attach(std::move(left->name));
+  former_prefixes_ = std::move(left->prefixes);
   is_probing_ = true;
   move_to(name_->before_last(name_->unsettled()));
   if (receipts_.returned() != SocketReturn::probing) end_probe();
@@ -30,7 +31,7 @@ NamedSubscription::~NamedSubscription() {
   name_->when_changed(nullptr);
   name_->take_back(std::min(receipts_.unreceived(), sent_));
   absence->kept.messages = name_->unsettled();
-  shared_.absences.add(std::move(*absence), std::move(name_));
+  shared_.absences.add(std::move(*absence), {std::move(name_), prefixes()});
 }
 
 void NamedSubscription::on_subscribe() {
@@ -52,12 +53,17 @@ void NamedSubscription::attach(std::unique_ptr<NamedPlace> name) {
 
 void NamedSubscription::end_probe() {
   is_probing_ = false;
+  const PrefixSet former = std::exchange(former_prefixes_, {});
   if (receipts_.returned() == SocketReturn::same_socket) {
+    // The socket sends its prefixes only when its program next calls it. libzmq aborts if its full
+    // queue gets room before a message has come, so do not wait for them.
+    for (const std::string& prefix : former) add_prefix(prefix);
+    is_running_ = true;
     if (has_sent_probe_) name_->note_filler();
     return resume_at(name_->before_last(0));
   }
   name_.reset();
-  if (has_prefixes()) on_subscribe();
+  if (!prefixes().empty()) on_subscribe();
 }
 
 // --- sending ------------------------------------------------------------------------------------
@@ -75,9 +81,7 @@ Subscription::Source NamedSubscription::source() {
   if (is_probing_) return {&parts_.feed, true};
   if (name_->begin_new_round()) resume_at(name_->start().after);
 
-  // A socket that returns sends all its prefixes at once.
-  const bool has_returned = receipts_.returned() == SocketReturn::same_socket;
-  is_running_ = has_prefixes() && (is_running_ || has_returned || has_all_prefixes());
+  is_running_ = !prefixes().empty() && (is_running_ || has_all_prefixes());
   if (!is_running_ || !name_->is_held()) return {};
   if (*place() >= std::max(name_->start().kept_through, name_->start().received)) own_feed_.reset();
   return {own_feed_ ? &*own_feed_ : &parts_.feed};

@@ -12,10 +12,15 @@ namespace paxledger::zeromq {
 
 class NamedSubscription final : public Subscription {
  public:
+  // What a socket that returns continues with.
+  struct Left {
+    std::unique_ptr<NamedPlace> name;
+    PrefixSet prefixes;
+  };
   // What outlasts the connections of an entry.
   struct Shared {
     std::uint64_t circles = 0;
-    Absences<std::unique_ptr<NamedPlace>> absences;
+    Absences<Left> absences;
   };
 
   NamedSubscription(const Parts& parts, Shared& shared);
@@ -49,6 +54,7 @@ class NamedSubscription final : public Subscription {
   // For the start of a round, where its messages or gaps differ from those that others read.
   std::optional<SharedFeed> own_feed_;
 
+  PrefixSet former_prefixes_;  // during the probe
   bool is_probing_ = false;
   bool has_sent_probe_ = false;
   std::uint64_t sent_ = 0;  // without the probe

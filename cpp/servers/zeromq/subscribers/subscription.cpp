@@ -161,11 +161,11 @@ void Subscription::on_output_empty() {
 }
 
 void Subscription::send_slice(const Page& page) {
-  const PrefixSet& prefixes = source_.ignores_prefixes ? empty_prefix_only() : prefixes_;
+  const PrefixSet& wanted = source_.ignores_prefixes ? empty_prefix_only() : prefixes_;
   const std::size_t slice_bytes = parts_.services.reader_memory.slice_bytes();
   Page::Messages rest = page.messages_after(*place_);
   for (std::size_t written = 0; written < slice_bytes && room() > 0;) {
-    const Page::Messages run = page.first_run(rest, prefixes, room(), slice_bytes - written);
+    const Page::Messages run = page.first_run(rest, wanted, room(), slice_bytes - written);
     if (run.empty()) {
       place_ = page.through;
       return;

@@ -64,7 +64,8 @@ class Subscription : public Role {
   // Subscriptions have no end mark, and a prefix that comes late would miss its backlog. This
   // returns whether no further prefix is expected.
   [[nodiscard]] bool has_all_prefixes() const;
-  [[nodiscard]] bool has_prefixes() const { return !prefixes_.empty(); }
+  [[nodiscard]] const PrefixSet& prefixes() const { return prefixes_; }
+  void add_prefix(std::string_view prefix);
   // Returns whether the socket has had all messages for a moment.
   [[nodiscard]] bool is_caught_up() const;
   // Closes the connection. The socket connects again, and gets a new subscription.
@@ -74,7 +75,6 @@ class Subscription : public Role {
   Callbacks callbacks_{parts_.services.loop};
 
  private:
-  void add_prefix(std::string_view prefix);
   // Returns the page that continues at its place. If that is null, it is woken later.
   [[nodiscard]] std::shared_ptr<const Page> next_page();
   void hold(std::shared_ptr<const Page> page);
