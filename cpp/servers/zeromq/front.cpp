@@ -203,6 +203,8 @@ Result<void> Front::open_monitor(const Setup& setup, const Entries& fresh) {
 // An entry keeps its address lock until another can adopt its journal.
 void Front::end_leaving_entries() {
   stop_entries(services_.loop, leaving_);
+  const auto has_no_errands = [this] { return leaving_.empty() || services_.errands.empty(); };
+  run_until(services_.loop, has_no_errands, services_.loop.now() + 1s);
   const auto is_closed = [this] { return !services_.journals.is_closing(); };
   run_until(services_.loop, is_closed, services_.loop.now() + 5s);
   for (const auto& entry : leaving_) unwritten_ += entry->journal().unwritten_count();

@@ -25,7 +25,7 @@ void Tally::refuse(PeerRefusal reason, const std::string& why) {
 
 void Tally::refuse(MessageRefusal reason) {
   ++counters.refused_messages[std::string(to_string(reason))];
-  const char* why = "a message may have 64 MiB, and a reply 2,016 KiB";
+  const char* why = "a message or a reply may have 64 MiB";
   if (reason == MessageRefusal::too_many_frames) why = "it has more than 1000 frames";
   if (reason == MessageRefusal::incomplete) why = "its connection ended inside it";
   warn(to_string(reason), std::string("dropped a message: ") + why);

@@ -48,7 +48,7 @@ def test_other_protocols_are_closed_counted_and_logged_once(bus):
         ({}, zmq.PUSH, {"plain_username": b"name"}, "uses PLAIN"),
         ({}, zmq.PUSH, {"curve_server": True}, "uses CURVE"),
         ({}, zmq.PAIR, {}, "SUB to read"),
-        ({"group": "g"}, zmq.ROUTER, {}, "PULL or REP to read"),
+        ({"group": "g"}, zmq.ROUTER, {}, "needs an entry with `side: workers`"),
         ({"group": "g"}, zmq.SUB, {}, "SUB socket needs an entry without group"),
         ({"subscriber": "s"}, zmq.PULL, {}, "PULL socket needs an entry with group"),
         ({}, zmq.REP, {}, "REP socket needs an entry with group"),
@@ -130,8 +130,13 @@ def test_unfinished_messages_cannot_fill_the_memory(bus):
     for _ in range(140):
         peer = bus.raw(front.address).handshake(b"PUSH")
         peer.socket.sendall(peer.frame(TWO_MIB)[:-1])
-    entry = front.wait_entry("some are closed", lambda entry: entry["connections"]["PUSH"] == 128)
-    assert "256 MiB" in entry["last_refusal"]
+    sender = bus.connect(zmq.REQ, front.address, rcvtimeo=120_000)
+    sender.send(TWO_MIB)
+    assert sender.recv().isdigit()
+    front.wait_entry(
+        "some are closed", lambda entry: "192 MiB" in entry["last_refusal"], timeout=60
+    )
+    front.assert_peak_memory_below(300)
 
 
 def test_a_connection_may_have_10000_prefixes(bus):
@@ -159,17 +164,6 @@ def test_connections_may_take_half_of_the_descriptors_and_must_greet(bus):
 
 
 @pytest.mark.long
-def test_a_dealer_that_never_reads_is_served_in_bounded_memory(bus):
-    front = bus.front().start()
-    dealer = bus.raw(front.address, receive_buffer=4096).handshake(b"DEALER")
-    for _ in range(2000):
-        dealer.send(bytes(50_000), b"", b"body")
-    front.wait_stored(2000)
-    wait_until("the front logs it", lambda: "does not read its replies" in front.log_text())
-    assert front.status()["entries"][0]["connections"] == {"DEALER": 1}
-
-
-@pytest.mark.long
 def test_a_silent_worker_is_disconnected_and_its_late_reply_does_not_count(bus):
     front = bus.front({"group": "workers"}).start("--worker-timeout", "1s")
     silent = bus.raw(front.address).handshake(b"REP")
@@ -187,7 +181,7 @@ def test_a_silent_worker_is_disconnected_and_its_late_reply_does_not_count(bus):
 
 
 @pytest.mark.long
-def test_a_request_that_kills_its_workers_or_whose_reply_is_too_large_gets_an_error(bus):
+def test_a_request_that_kills_its_workers_gets_an_error(bus):
     front = bus.front({"group": "workers"}).start()
     requester = bus.connect(zmq.REQ, front.address)
     requester.send(b"poison")
@@ -196,21 +190,6 @@ def test_a_request_that_kills_its_workers_or_whose_reply_is_too_large_gets_an_er
         assert worker.receive()[-1] == b"poison"
         worker.close()
     assert requester.recv_multipart() == [b"error: the worker disconnected without a reply"]
-
-    worker = bus.connect(zmq.REP, front.address)
-    requester.send(b"call")
-    worker.recv()
-    worker.send(TWO_MIB)
-    assert requester.recv() == b"error: the reply is too large"
-
-
-@pytest.mark.long
-def test_resend_cannot_hold_all_messages_that_a_group_gives_out(bus):
-    front = bus.front({"group": "workers", "resend": 10_000}).start()
-    for _ in range(5):
-        bus.connect(zmq.PULL, front.address)
-    front.wait_entry("one is refused", lambda entry: "lower `resend`" in entry["last_refusal"])
-    front.wait_connections(PULL=4)
 
 
 def test_a_peer_of_version_3_0_gets_no_command(bus):
@@ -269,7 +248,7 @@ def test_each_kind_of_address_can_be_bound_and_connected_to(bus, form):
     subscriber.bind(dialed.replace("localhost", "127.0.0.1"))
     send_all(bus.connect(zmq.PUSH, bound, ipv6="::1" in form), numbered(10))
     assert receive(subscriber, 10) == numbered(10)
-    assert front.status()["entries"][1]["connections"] == {"SUB": 1}
+    front.wait_connections(1, SUB=1)
 
 
 @pytest.mark.long

@@ -129,7 +129,7 @@ def test_a_stalled_subscriber_misses_nothing_and_delays_nobody(bus):
 
 
 def test_a_backlog_waits_for_late_prefixes_and_continues_at_the_stored_place(bus):
-    front = bus.front({"subscriber": "archive"}, {"since": "10m"}).start()
+    front = bus.front({"subscriber": "archive", "resend": 0}, {"since": "10m"}).start()
     pusher = bus.connect(zmq.PUSH, front.address)
     send_all(pusher, [b"a1", b"c", b"b1"])
     front.wait_stored(3)

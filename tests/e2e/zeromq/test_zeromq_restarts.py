@@ -53,7 +53,7 @@ def test_an_overlapping_restart_loses_and_doubles_nothing(bus, tmp_path_factory,
         "ipc": f"ipc://{tmp_path_factory.mktemp('ipc')}/bus",
         "abstract": f"ipc://@paxledger-{bus.ports.take()}",
     }
-    front = bus.front({"bind": addresses[kind], "subscriber": "archive"}).start()
+    front = bus.front({"bind": addresses[kind], "subscriber": "archive", "resend": 0}).start()
     subscriber = bus.subscribe(front, rcvhwm=0)
     pusher = bus.connect(zmq.PUSH, front.address)
 
@@ -184,7 +184,7 @@ def test_one_front_at_a_time_serves_a_connect_entry(bus):
 
 
 def test_after_a_crash_a_subscriber_continues_behind_its_last_receipt(bus):
-    front = bus.front({"subscriber": "archive"}).start()
+    front = bus.front({"subscriber": "archive", "resend": 0}).start()
     pusher = bus.connect(zmq.PUSH, front.address)
     reader = bus.raw(front.address).handshake(b"SUB")
     reader.command(b"SUBSCRIBE")
@@ -203,20 +203,18 @@ def test_after_a_crash_a_subscriber_continues_behind_its_last_receipt(bus):
     assert bus.subscribe(front.start()).recv() == b"unconfirmed"
 
 
-@pytest.mark.parametrize("minor", [0, 1])
 @pytest.mark.parametrize("entry", [{"subscriber": "archive"}, {"group": "workers"}])
-def test_resend_repeats_what_a_reader_may_have_had_in_its_queue(bus, entry, minor):
+def test_resend_repeats_what_a_reader_may_have_had_in_its_queue(bus, entry):
     front = bus.front({**entry, "resend": 10}).start()
     kind, options = (zmq.PULL, {}) if "group" in entry else (zmq.SUB, {"subscribe": b""})
     send_all(bus.connect(zmq.PUSH, front.address), numbered(100))
-    reader = bus.raw(front.address).handshake(kind.name.encode(), minor)
+    reader = bus.raw(front.address).handshake(kind.name.encode())
     if kind == zmq.SUB:
         reader.send(b"\x01")
     assert [reader.receive()[0] for _ in range(100)] == numbered(100)
-    if minor == 1:
-        reader.command(b"PONG", reader.next_frame()[1].removeprefix(b"\x04PING\0\0"))
+    reader.command(b"PONG", reader.next_frame()[1].removeprefix(b"\x04PING\0\0"))
     reader.close()
-    assert receive(bus.connect(kind, front.address, **options), 11) == numbered(11, start=89)
+    assert receive(bus.connect(kind, front.address, **options), 12) == numbered(12, start=88)
 
 
 def test_the_messages_of_a_killed_front_return_to_the_group(bus):

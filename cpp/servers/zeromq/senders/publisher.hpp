@@ -22,9 +22,6 @@ class Publisher {
   // `stored` may be empty, and callbacks run in the order of the values. The journal has the value
   // at the end of this turn of the loop.
   void add(std::string_view value, PublishQueue::Stored stored = {});
-  void add(std::string_view value, std::string& /*buffer*/, PublishQueue::Stored stored) {
-    add(value, std::move(stored));
-  }
   void tick();
   // Makes room for what waits in the sockets, also in a full journal.
   void begin_stop();
@@ -35,7 +32,6 @@ class Publisher {
     return (backlog_.is_full() && backlog_.bytes() >= bytes_at_stop_) ||
            !forwarder_.journal().problem().empty();
   }
-  [[nodiscard]] const Publisher& backlog() const { return *this; }
   // Returns whether a sender that loses nothing by waiting should wait.
   [[nodiscard]] bool is_ahead() const { return is_full() || backlog_.bytes() >= ahead_bytes_; }
 

@@ -1,5 +1,7 @@
 #include "servers/zeromq/sockets/large_inputs.hpp"
 
+#include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "servers/zeromq/sockets/connection.hpp"
@@ -22,7 +24,8 @@ void LargeInputs::update(Connection& connection) {
 void LargeInputs::set(Connection& connection, std::size_t bytes) {
   if (bytes == 0 && inputs_.empty()) return;
   const bool was_short = shared_bytes() >= kSharedBytes;
-  const std::size_t before = std::exchange(inputs_[&connection], bytes);
+  const std::size_t before = std::exchange(inputs_[&connection], Input{bytes}).bytes;
+  if (turn_ == &connection) has_turn_moved_ = true;
   if (bytes == 0) inputs_.erase(&connection);
   input_bytes_ = input_bytes_ - before + bytes;
 
@@ -30,38 +33,52 @@ void LargeInputs::set(Connection& connection, std::size_t bytes) {
   if (has_had_turn) turn_ = nullptr;
   if (input_bytes_ >= kSharedBytes && turn_ == nullptr) pass_turn();
   if (!was_short || shared_bytes() >= kSharedBytes) return;
-  for (const auto& [other, held] : inputs_) other->resume();
+  for (const auto& [other, input] : inputs_) other->resume();
 }
 
 std::size_t LargeInputs::shared_bytes() const {
-  return input_bytes_ - (turn_ != nullptr ? inputs_.at(turn_) : 0);
+  return input_bytes_ - (turn_ != nullptr ? inputs_.at(turn_).bytes : 0);
 }
 
+// Those that have idled come last. When only they are left, a new round begins.
 void LargeInputs::pass_turn() {
-  turn_ = nullptr;
-  std::size_t most = 0;
-  for (const auto& [connection, bytes] : inputs_) {
-    if (bytes <= most || connection->has_stalled()) continue;
-    turn_ = connection;
-    most = bytes;
+  const auto rank = [](const auto& each) {
+    return std::tuple(!each.first->has_stalled(), !each.second.has_idled, each.second.bytes);
+  };
+  const auto next = std::ranges::max_element(inputs_, {}, rank);
+  turn_ = next->first;
+  has_turn_moved_ = true;
+  if (next->second.has_idled) {
+    for (auto& [connection, input] : inputs_) input.has_idled = false;
   }
-  if (turn_ != nullptr) turn_->resume();
+  turn_->resume();
 }
 
 void LargeInputs::tick(std::size_t role_bytes) {
   role_bytes_ = role_bytes;
-  if (input_bytes_ < kSharedBytes || (turn_ != nullptr && !turn_->has_stalled())) return;
-  // A paused connection does not count as stalled, so every silent one has had its chance.
-  for (const auto& [connection, bytes] : inputs_) {
-    const Role* const role = connection->role();
-    if (input_bytes_ < kBytesMax || bytes <= kLargeBytes) continue;
-    if (!connection->has_stalled() || (role != nullptr && !role->accepts_input())) continue;
-    connection->refuse(PeerRefusal::too_many_connections,
-                       "unfinished messages take 192 MiB, and this program has stopped sending in "
-                       "the middle of one");
-    break;
+  if (turn_ == nullptr || std::exchange(has_turn_moved_, false)) return;
+  if (input_bytes_ >= kBytesMax) {
+    close_one_silent();
+    // A further turn would take further memory.
+    if (!turn_->has_stalled()) return;
   }
+  inputs_.at(turn_).has_idled = true;
   pass_turn();
+  has_turn_moved_ = false;
+}
+
+// A connection that waits for its turn does not count as stalled.
+void LargeInputs::close_one_silent() {
+  const auto is_silent = [](const auto& each) {
+    const Role* const role = each.first->role();
+    return each.second.bytes > kLargeBytes && each.first->has_stalled() &&
+           (role == nullptr || role->accepts_input());
+  };
+  const auto silent = std::ranges::find_if(inputs_, is_silent);
+  if (silent == inputs_.end()) return;
+  silent->first->refuse(PeerRefusal::too_many_connections,
+                        "unfinished messages take 192 MiB, and this program has stopped sending in "
+                        "the middle of one");
 }
 
 bool LargeInputs::may_read(const Connection& connection) const {

@@ -1,9 +1,9 @@
 // Lets connections take turns with unfinished messages, so that those fit into the front's memory.
 //
-// A message takes memory from its first byte to its last. The connection that is furthest, and has
-// not stalled, has the turn, and always reads. While the others hold less than kSharedBytes, they
-// read too. Beyond that, those with a large message wait as behind a full socket, and beyond
-// kBytesMax all senders do.
+// A message takes memory from its first byte to its last. One connection has the turn, and always
+// reads: the one that is furthest, until its program pauses. While the others hold less than
+// kSharedBytes, they read too. Beyond that, those with a large message wait as behind a full
+// socket, and beyond kBytesMax all senders do.
 //
 // No message is dropped to free memory. But beyond kBytesMax, a program that has had its turn and
 // sends nothing loses its connection, or such programs could stop the front for good.
@@ -30,15 +30,22 @@ class LargeInputs {
   [[nodiscard]] bool may_read(const Connection& connection) const;
 
  private:
+  struct Input {
+    std::size_t bytes = 0;
+    bool has_idled = false;  // It had the turn for a whole tick, and read nothing.
+  };
+
+  void close_one_silent();
   void set(Connection& connection, std::size_t bytes);
   void pass_turn();
   // Returns the bytes of the connections that do not have the turn.
   [[nodiscard]] std::size_t shared_bytes() const;
 
-  std::unordered_map<Connection*, std::size_t> inputs_;  // the bytes of each unfinished message
-  std::size_t input_bytes_ = 0;                          // their sum
+  std::unordered_map<Connection*, Input> inputs_;  // the unfinished messages
+  std::size_t input_bytes_ = 0;                    // their sum
   std::size_t role_bytes_ = 0;
   Connection* turn_ = nullptr;
+  bool has_turn_moved_ = false;  // It has read or changed hands since the last tick.
 };
 
 }  // namespace paxledger::zeromq
