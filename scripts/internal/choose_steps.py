@@ -18,7 +18,7 @@ from pathlib import Path
 FOLDERS = {
     "parsers": "tests/fuzz scripts/fuzz cpp/network cpp/etcd/api cpp/servers/etcd/server "
     "cpp/core/kubernetes cpp/operations/importer cpp/operations/backup/files "
-    "cpp/servers/zeromq/zmtp",
+    "cpp/servers/zeromq/zmtp cpp/servers/zeromq/curve",
     "upgrade": "tests/releases scripts/build-release cpp/old_data cpp/network/wire cpp/core/paxos "
     "cpp/core/engine/membership cpp/disk/storage",
     "browser": "cpp/tools/console tests/python/control/test_console_page.py "

@@ -22,11 +22,13 @@ Target chosen_target;
 Targets all_targets() {
   Targets all;
   for (const Targets& group :
-       {backup_targets(), command_targets(), topic_targets(), configuration_targets(),
-        control_targets(), etcd_answer_targets(), etcd_codec_targets(), etcd_connection_targets(),
-        etcd_snapshot_targets(), history_targets(), import_targets(), json_targets(),
-        kube_targets(), ledger_targets(), proof_targets(), readable_targets(), storage_targets(),
-        wire_targets(), zmtp_targets()}) {
+       {backup_targets(),        command_targets(),    topic_targets(),
+        configuration_targets(), control_targets(),    curve_targets(),
+        etcd_answer_targets(),   etcd_codec_targets(), etcd_connection_targets(),
+        etcd_snapshot_targets(), history_targets(),    import_targets(),
+        json_targets(),          kube_targets(),       ledger_targets(),
+        proof_targets(),         readable_targets(),   storage_targets(),
+        wire_targets(),          zmtp_targets()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   return all;

@@ -29,6 +29,7 @@ Targets command_targets();
 Targets topic_targets();
 Targets configuration_targets();
 Targets control_targets();
+Targets curve_targets();
 Targets etcd_answer_targets();
 Targets etcd_codec_targets();
 Targets etcd_connection_targets();

@@ -78,6 +78,15 @@ TEST(Decoder, GivesEmptyShortAndLongFramesUnchanged) {
                           "message [" + large + "]"));
 }
 
+TEST(Decoder, ReadsTheTimeToLiveOfAPingInTenthsOfASecond) {
+  const std::string stream = handshake_of(SocketType::pull) + command_of("\4PING\1\2");
+  std::string_view bytes = stream;
+  Decoder decoder;
+  ASSERT_EQ(decoder.next(bytes), Event::ready);
+  ASSERT_EQ(decoder.next(bytes), Event::ping);
+  EXPECT_EQ(decoder.time_to_live(), std::chrono::milliseconds(25'800));
+}
+
 TEST(Decoder, TakesACommandBetweenTheFramesOfAMessage) {
   std::string bytes = handshake_of(SocketType::dealer);
   append_frame(bytes, "a", true);

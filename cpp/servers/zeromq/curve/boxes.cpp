@@ -134,7 +134,7 @@ bool Opener::collect_head(std::span<char>& wire) {
 bool Opener::begin_box() {
   const std::string_view box = std::string_view(head_).substr(head_.size() - kBoxOverheadBytes);
   const std::uint64_t nonce = zmtp::big_endian(box.substr(kBoxNonceAt, kShortNonceBytes));
-  if (!box.starts_with(kMessageName) || nonce <= nonce_) return false;
+  if (!box.starts_with(kMessageName) || nonce != nonce_ + 1) return false;
   nonce_ = nonce;
   box.copy(tag_.data(), tag_.size(), kBoxTagAt);
 

@@ -39,7 +39,7 @@ class Sealer {
 // Invariants:
 //  1. It gives out the last byte of a frame only after it has checked the tag. A zmtp::Decoder
 //     reports nothing of a frame before that byte.
-//  2. It refuses a box whose nonce is not higher than the one before, and so every replay.
+//  2. Each nonce must be one more than the last. So nobody can repeat or remove a frame.
 class Opener {
  public:
   Opener(const Cipher& cipher, std::uint64_t last_nonce) : cipher_(cipher), nonce_(last_nonce) {}
