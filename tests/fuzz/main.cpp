@@ -26,9 +26,9 @@ Targets all_targets() {
         configuration_targets(), control_targets(),    curve_targets(),
         etcd_answer_targets(),   etcd_codec_targets(), etcd_connection_targets(),
         etcd_snapshot_targets(), history_targets(),    import_targets(),
-        json_targets(),          kube_targets(),       ledger_targets(),
-        proof_targets(),         readable_targets(),   storage_targets(),
-        wire_targets(),          zmtp_targets()}) {
+        journal_targets(),       json_targets(),       kube_targets(),
+        ledger_targets(),        proof_targets(),      readable_targets(),
+        storage_targets(),       wire_targets(),       zmtp_targets()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   return all;

@@ -36,6 +36,7 @@ Targets etcd_connection_targets();
 Targets etcd_snapshot_targets();
 Targets history_targets();
 Targets import_targets();
+Targets journal_targets();
 Targets json_targets();
 Targets kube_targets();
 Targets ledger_targets();

@@ -173,7 +173,7 @@ def test_a_front_that_is_the_client_names_what_may_be_wrong(bus, keys):
     mistakes = [
         (keys.calling("PUSH", "stranger"), keys.server(), "wrong_key", keys.public("stranger")),
         (keys.calling("PUB"), keys.server(), "wrong_key", "`curve.socket`"),
-        (keys.calling("PUSH"), keys.client(), "wrong_key", "is a CURVE client"),
+        (keys.calling("PUSH"), keys.client(), "wrong_key", "`curve.server`"),
         (keys.calling("PUSH"), {}, "mechanism", "only to a CURVE server"),
     ]
     entries = []
@@ -192,7 +192,8 @@ def test_a_reload_admits_a_new_key_and_closes_only_a_revoked_one(bus, keys):
     subscriber = bus.subscribe(front, reconnect_ivl=-1, **keys.client())
     bus.connect(zmq.PUB, front.address, **keys.client("leaver"))
     bus.connect(zmq.PUSH, front.address, **keys.client("stranger")).send(b"has waited")
-    front.wait_connections(SUB=1, PUB=1, PUSH=0)
+    front.wait_connections(SUB=1, PUB=1)
+    wait_refusal(front, "wrong_key", keys.public("stranger"))
 
     keys.admit("stranger")
     (keys.clients / "leaver.key").unlink()

@@ -27,6 +27,12 @@ class CurveEnd {
     EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data()), 0);
     socket = os::Descriptor(ends[0]);
     far_socket_ = os::Descriptor(ends[1]);
+
+    // Both ends would wait for the other's greeting.
+    std::string greeting;
+    zmtp::append_greeting(greeting, zmtp::Mechanism::curve);
+    receive(greeting);
+    output.tail().erase(0, zmtp::kGreetingBytes);
   }
 
   std::string take_output() {
@@ -82,7 +88,7 @@ class Curve : public ::testing::Test {
   // Returns all that the client has sent.
   static std::string shake_hands(CurveEnd& client, CurveEnd& server) {
     std::string sent;
-    for (int round = 0; round < 5; ++round) {
+    for (int round = 0; round < 2; ++round) {
       const std::string bytes = client.take_output();
       sent += bytes;
       server.receive(bytes);

@@ -238,7 +238,8 @@ Result<void> Handshake::take_ready(std::string_view data) {
 
 std::string Handshake::meaning_of_hang_up() const {
   if (step_ == Step::welcome) {
-    return "the program has ended the CURVE handshake; check that its public key is " +
+    return "the program has ended the CURVE handshake; check that it is a CURVE server with the "
+           "public key " +
            peer_key_.text() + ", as `curve.server` says";
   }
   if (step_ != Step::ready) return {};
