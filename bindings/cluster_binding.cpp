@@ -32,6 +32,7 @@
 #include "operations/local_cluster/edits/records.hpp"
 #include "operations/local_cluster/edits/roster.hpp"
 #include "operations/local_cluster/local_cluster.hpp"
+#include "operations/local_cluster/supervision/restart_counts.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {
@@ -181,9 +182,9 @@ class ClusterBinding {
       const std::lock_guard alone(notes_mutex_);
       if (std::ranges::count(warnings_, text) == 0) warnings_.push_back(text);
     };
-    options_.lost = [this](const std::string& text) {
+    options_.unstored = [this](const std::string& text) {
       const std::lock_guard alone(notes_mutex_);
-      losses_.push_back(text);
+      unstored_.push_back(text);
     };
     options_.spawned = [this](NodeId, pid_t) {
       if (owner_ == Owner::unknown) owner_ = Owner::here;
@@ -309,9 +310,9 @@ class ClusterBinding {
     return std::exchange(warnings_, {});
   }
 
-  std::vector<std::string> take_losses() {
+  std::vector<std::string> take_unstored() {
     const std::lock_guard alone(notes_mutex_);
-    return std::exchange(losses_, {});
+    return std::exchange(unstored_, {});
   }
 
  private:
@@ -384,7 +385,7 @@ class ClusterBinding {
   std::mutex notes_mutex_;          // guards the rest, and is never held for long
   config::Configuration observed_;  // what the nodes run with
   std::vector<std::string> warnings_;
-  std::vector<std::string> losses_;
+  std::vector<std::string> unstored_;
 };
 
 // A method of LocalCluster that changes the cluster.
@@ -447,6 +448,13 @@ py::list processes(ClusterBinding& self) {
   return list;
 }
 
+std::string restarts(ClusterBinding& self) {
+  return self.look([](const LocalCluster& cluster) {
+    return Result<std::string>(
+        health::restarts_json(local_cluster::count_restarts(cluster.configuration())));
+  });
+}
+
 std::pair<std::uint32_t, std::string> lead(ClusterBinding& self, NodeId node, Duration timeout) {
   auto moved = self.run([&](LocalCluster& cluster) { return cluster.lead(node, timeout); });
   return {moved.previous, std::move(moved.warning)};
@@ -468,8 +476,10 @@ void order_zeromq(ClusterBinding& self, const std::string& action, Duration time
   self.start([&](LocalCluster& cluster) {
     const local_cluster::CompanionKind front = local_cluster::zeromq_front_kind();
     if (action == "start") return cluster.start_companion(front, timeout);
-    // Like the other faults, this may lose messages.
-    if (action == "restart") return cluster.restart_companion(front, timeout, DataLoss::accept);
+    if (action == "restart") {  // A fault always ends the process, whatever it holds.
+      return cluster.restart_companion(front, timeout,
+                                       {.loss = DataLoss::accept, .is_forced = true});
+    }
     if (action == "pause") return cluster.signal_companion(front, SIGSTOP);
     if (action == "resume") return cluster.signal_companion(front, SIGCONT);
     return cluster.signal_companion(front, action == "kill" ? SIGKILL : SIGTERM);
@@ -503,6 +513,7 @@ std::pair<std::string, std::vector<health::Health::Table>> assess_bus(ClusterBin
   const health::BusReport bus = health::read_topics(client, health, configuration.history.age_max,
                                                     local_cluster::ask_fronts(configuration));
   health::assess_bus(bus, health);
+  health::assess_restarts(local_cluster::count_restarts(configuration), health);
   return {to_json(health), {health.bus.entries, health.bus.subscribers}};
 }
 
@@ -534,8 +545,8 @@ void define_cluster(py::module_& module) {
       .def("joining", &joining, "The nodes that are new in the file, and are to get a vote.")
       .def("take_warnings", &take_texts<&ClusterBinding::take_warnings>,
            "The edits that did not take effect.")
-      .def("take_losses", &take_texts<&ClusterBinding::take_losses>,
-           "A sentence for each loss of messages that a front held.")
+      .def("take_losses", &take_texts<&ClusterBinding::take_unstored>,
+           "Sentences on the messages that a front has read, but not stored.")
       .def("allow_empty_start", &ClusterBinding::allow_empty_start, py::arg("allowed"),
            "Whether a start without any data begins an empty cluster, even if one has run.")
       .def("up", &ClusterBinding::up, py::arg("patience"))
@@ -579,10 +590,11 @@ void define_cluster(py::module_& module) {
            })
       .def("order_zeromq", &order_zeromq, py::arg("action"), py::arg("patience"),
            "Starts, restarts, pauses, resumes, kills or stops the ZeroMQ front.")
+      .def("restarts", &restarts, "The array `restarts` of `paxledger status -o json`, as JSON.")
       .def("zeromq_state", &zeromq_state)
       .def("zeromq_has_run", &zeromq_has_run, "Whether it has started since the last down().")
       .def("assess_bus", &assess_bus, py::arg("client"), py::arg("reports"),
-           "As assess(), with the front and the subscribers; and the tables of both.")
+           "As assess(), with the restarts, the front and the subscribers; and two tables.")
       .def("processes", &processes, "[(node, \"stopped\" | \"running\" | \"paused\", pid)…]");
   module.def("parse_duration", &parse_duration, py::arg("text"),
              "Seconds of a text such as '1h30m' or '60'. Raises ValueError.");

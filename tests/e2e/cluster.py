@@ -20,6 +20,7 @@ from typing import Any
 
 from plain_client import OK, Keys, PlainClient, Reply
 from ports import PortBlock
+from supervised import kill_supervisors
 from waiting import TIME_SCALE, scaled, wait_until
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -506,6 +507,7 @@ class Cluster:
             for node in self.nodes:
                 if node.running:
                     node.kill()
+            kill_supervisors(self.data_dir)
             for pid in self.daemons().values():
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)

@@ -16,6 +16,7 @@ from etcd_front import front, make_front
 from etcd_grpc import connect
 from etcd_stores import make_store, server, store
 from zeromq_front import bus, own_bus, shared_node
+from zeromq_up import make_bus
 
 # A runner in the background of a shell ignores Ctrl-C, and so would every process that it starts.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -26,6 +27,7 @@ __all__ = [
     "connect",
     "five",
     "front",
+    "make_bus",
     "make_cluster",
     "make_front",
     "make_store",

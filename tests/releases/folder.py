@@ -11,6 +11,7 @@ from typing import Any
 
 from cluster import COMMAND
 from ports import PortBlock
+from supervised import kill_supervisors
 from waiting import scaled
 
 
@@ -75,6 +76,7 @@ class Folder:
 
     def close(self) -> None:
         if any(self.path.glob("data/*.pid")) and self.run("down").returncode != 0:
+            kill_supervisors(self.path / "data")
             for file in self.path.glob("data/*.pid"):
                 with contextlib.suppress(OSError):
                     pid = int(file.read_text().split()[0])

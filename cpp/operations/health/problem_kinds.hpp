@@ -22,6 +22,7 @@ inline constexpr auto kProblemKinds = std::to_array<std::string_view>({
     "group_blocked",
     "messages_lost",
     "history_lost",
+    "crashing",
     "down",
     "front_down",
     "zeromq_down",

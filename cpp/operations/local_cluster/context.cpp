@@ -42,13 +42,9 @@ void Context::warn(const std::string& text) const {
   tell("warning: " + text);
 }
 
-void Context::note_losses(const health::Losses& losses) {
-  invariant(!losses.is_failure() || !losses.warning.empty(), "no loss passes in silence");
-  losses_.messages += losses.messages;
-  losses_.is_uncounted |= losses.is_uncounted;
-  if (losses.warning.empty()) return;
-  if (options_.lost) return options_.lost(losses.warning);
-  tell("warning: " + losses.warning);
+void Context::note_unstored(const std::string& text) const {
+  if (options_.unstored) return options_.unstored(text);
+  tell("warning: " + text);
 }
 
 Result<void> Context::sleep() const {

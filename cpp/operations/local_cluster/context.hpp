@@ -8,7 +8,6 @@
 #include "base/result.hpp"
 #include "client/transport/client.hpp"
 #include "network/config/configuration.hpp"
-#include "operations/health/bus/held_messages.hpp"
 #include "operations/local_cluster/options.hpp"
 #include "operations/local_cluster/process.hpp"
 
@@ -32,9 +31,7 @@ class Context {
 
   void tell(const std::string& line) const;
   void warn(const std::string& text) const;
-  // Adds what has ended with a companion to losses(), and reports its warning.
-  void note_losses(const health::Losses& losses);
-  [[nodiscard]] const health::Losses& losses() const { return losses_; }
+  void note_unstored(const std::string& text) const;
 
   // Both fail with shutting_down when interrupted.
   [[nodiscard]] Result<void> sleep() const;
@@ -47,7 +44,6 @@ class Context {
  private:
   config::Configuration configuration_;
   Options options_;
-  health::Losses losses_;
 };
 
 }  // namespace paxledger::local_cluster

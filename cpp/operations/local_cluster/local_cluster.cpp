@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "operations/local_cluster/companions/companions.hpp"
 #include "operations/local_cluster/companions/running_companion.hpp"
-#include "operations/local_cluster/companions/supervisor.hpp"
 #include "operations/local_cluster/deleted_nodes.hpp"
 #include "operations/local_cluster/edits/control.hpp"
 #include "operations/local_cluster/shutdown.hpp"
@@ -29,10 +29,10 @@ Result<void> LocalCluster::apply(Duration timeout) {
   return control->apply(timeout);
 }
 
-Result<void> LocalCluster::restart_all(Duration timeout, DataLoss loss) {
+Result<void> LocalCluster::restart_all(Duration timeout, const RestartOptions& options) {
   RETURN_IF_ERROR(processes_.check_not_foreign(configuration().nodes_here()));
   ASSIGN_OR_RETURN(control, Control::take(context_, processes_));
-  return control->restart_all(timeout, loss);
+  return control->restart_all(timeout, options);
 }
 
 Result<std::size_t> LocalCluster::down(DataLoss loss) {
@@ -44,7 +44,7 @@ Result<void> LocalCluster::check_stop_loses_nothing() {
 }
 
 Result<void> LocalCluster::end_all(bool kill) {
-  return Shutdown(context_, processes_).end_all(kill);
+  return Shutdown(context_, processes_).end_all(kill, companion_kinds());
 }
 
 // --- One node -----------------------------------------------------------------------------------
@@ -99,9 +99,9 @@ Result<void> LocalCluster::start_companion(const CompanionKind& kind, Duration t
 }
 
 Result<void> LocalCluster::restart_companion(const CompanionKind& kind, Duration timeout,
-                                             DataLoss loss) {
+                                             const RestartOptions& options) {
   ASSIGN_OR_RETURN(control, Control::take(context_, processes_));
-  return control->restart_companion(kind, timeout, loss);
+  return control->restart_companion(kind, timeout, options);
 }
 
 ProcessState LocalCluster::companion_state(const CompanionKind& kind) {

@@ -14,8 +14,9 @@
 //     Resize, RollingRestart  the change of the voters, and the restart of one node after another
 //     NodeStarter (nodes/)    the start of nodes
 //   Shutdown                  the stop of all processes
-//   Supervisor (companions/)  the fronts and the mirror
+//   Companions (companions/)  the fronts and the mirror
 //   NodeProbe, NodeProcesses  the questions to the nodes, and their processes
+//   supervision/              the parent of each process, which starts it again after a crash
 //   Context                   the configuration and the options
 //
 // Threads: one at a time.
@@ -64,7 +65,7 @@ class LocalCluster {
   // check_stop_loses_nothing(); io; bad_request, if foreign nodes run on.
   [[nodiscard]] Result<std::size_t> down(DataLoss loss);
   // Errors: bad_request, if the files of half of the nodes or more were deleted while they run; io,
-  // if a companion holds messages that the cluster does not take.
+  // if a companion has the only copy of messages that the cluster does not take.
   [[nodiscard]] Result<void> check_stop_loses_nothing();
   // Cleans up: stops every node without a lock or a check. It sends SIGTERM, and SIGKILL after
   // 10 s, or at once with `kill`.
@@ -80,7 +81,7 @@ class LocalCluster {
   // warns if writes will stop. Before that, it adds and removes nodes as the file says. Errors:
   // configuration, if the file cannot be applied; io and no_quorum, which name the nodes that were
   // left alone.
-  [[nodiscard]] Result<void> restart_all(Duration timeout, DataLoss loss);
+  [[nodiscard]] Result<void> restart_all(Duration timeout, const RestartOptions& options);
   // Stops a node as a fault: heal() starts it again.
   [[nodiscard]] Result<void> halt(NodeId node);
   // SIGKILL. heal() starts the node again.
@@ -96,11 +97,10 @@ class LocalCluster {
   [[nodiscard]] Result<void> signal_companion(const CompanionKind& kind, int number);
   // Starts or resumes it, and waits until it serves.
   [[nodiscard]] Result<void> start_companion(const CompanionKind& kind, Duration timeout);
+  // Reloads it, or replaces it if only a new process can take over the file.
   [[nodiscard]] Result<void> restart_companion(const CompanionKind& kind, Duration timeout,
-                                               DataLoss loss);
+                                               const RestartOptions& options);
   [[nodiscard]] ProcessState companion_state(const CompanionKind& kind);
-  // Returns what has ended with the companions that this object has ended, without the warning.
-  [[nodiscard]] const health::Losses& losses() const { return context_.losses(); }
 
   // Lets a node vote, or ends that. Errors: no_quorum, with the reason, once `timeout` ends.
   [[nodiscard]] Result<void> set_vote(NodeId node, bool votes, Duration timeout);
@@ -127,6 +127,7 @@ class LocalCluster {
   [[nodiscard]] std::vector<ProcessStatus> processes() const { return processes_.all(); }
   [[nodiscard]] ProcessStatus process(NodeId node) const { return processes_.status(node); }
   [[nodiscard]] bool is_running() const { return processes_.is_running(); }
+  [[nodiscard]] bool is_supervised(NodeId node) const { return processes_.is_supervised(node); }
   [[nodiscard]] bool has_child() const { return processes_.has_child(); }
   [[nodiscard]] client::NodeStatus newest_status() const { return probe_.newest_status(); }
 

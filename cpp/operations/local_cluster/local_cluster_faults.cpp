@@ -12,11 +12,12 @@
 
 #include "base/try.hpp"
 #include "network/config/run_record.hpp"
+#include "operations/local_cluster/companions/companions.hpp"
 #include "operations/local_cluster/companions/running_companion.hpp"
-#include "operations/local_cluster/companions/supervisor.hpp"
 #include "operations/local_cluster/deleted_nodes.hpp"
 #include "operations/local_cluster/local_cluster.hpp"
 #include "operations/local_cluster/nodes/fault_file.hpp"
+#include "operations/local_cluster/supervision/supervision.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -92,6 +93,7 @@ Result<void> LocalCluster::wipe(NodeId node) {
                  names({node}) + " is running; stop it before its data is removed"};
   }
   RETURN_IF_ERROR(processes_.check_identity(node));
+  RETURN_IF_ERROR(cancel_restart(node_pid_file(configuration(), node)));
   std::vector<NodeId> with_data = configuration().nodes_here();
   std::erase_if(with_data, [this](NodeId each) { return !read_identity(configuration(), each); });
   // The caller deletes the last data on purpose, so the next start may begin empty.

@@ -37,12 +37,13 @@ struct Options {
   std::filesystem::path daemon;
   // Values that take precedence each time that the file is read again. It is never written.
   config::Settings overrides;
-  bool dies_with_this_process = false;  // Started processes are killed when this one ends.
-  bool may_start_empty = false;         // Without any data, an empty cluster begins.
+  // Started processes are killed when this one ends. Otherwise each gets a supervisor.
+  bool dies_with_this_process = false;
+  bool may_start_empty = false;  // Without any data, an empty cluster begins.
 
   Listener progress;  // gets lines for people who wait, and all that the next two do not get
   Listener warned;    // gets each edit that does not take effect
-  Listener lost;      // gets a sentence on messages that have ended with a companion
+  Listener unstored;  // gets a sentence on messages that a companion has read, but not stored
   // Every wait calls this about every 10 ms. Once it returns true, the call ends with the error
   // shutting_down.
   std::function<bool()> interrupted;
@@ -53,11 +54,16 @@ struct Options {
 };
 
 // What a call does rather than end the only copy of data: a node whose files were deleted, or a
-// companion with messages that the cluster does not take.
+// companion with messages that neither the cluster nor a journal has.
 enum class DataLoss : std::uint8_t { refuse, accept };
 
 // What a call does about an edit of the file that the running processes do not have afterwards.
 enum class Unapplied : std::uint8_t { fail, warn };
+
+struct RestartOptions {
+  DataLoss loss = DataLoss::refuse;
+  bool is_forced = false;  // A companion gets a new process even if a reload would do.
+};
 
 struct UpOptions {
   bool starts_companions = true;  // false for a cluster that must not have clients yet

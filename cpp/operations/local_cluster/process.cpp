@@ -12,7 +12,6 @@
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
-#include <deque>
 #include <fstream>
 #include <future>
 #include <iterator>
@@ -78,30 +77,13 @@ struct ProcessStat {
   }
 };
 
-std::optional<Process> parse_pid_file(const std::filesystem::path& file) {
-  std::istringstream in(read_all(file));
-  Process process;
-  std::string boot;
-  std::string mark;
-  if (!(in >> process.pid >> process.start_time >> boot) || process.pid <= 0) return std::nullopt;
-  if (boot != boot_id()) return std::nullopt;
-  process.stopping = in >> mark && mark == "stopping";
-  return process;
-}
-
-// Returns the present path of the log, which follows a folder that is moved; or an empty one.
-std::filesystem::path log_of(pid_t pid) {
-  std::error_code ignored;
-  return std::filesystem::read_symlink(fmt::format("/proc/{}/fd/1", pid), ignored);
-}
-
 // Whether the process has its log, and a pid file, in another folder than this one.
 bool runs_in_other_folder(const Process& process, const std::filesystem::path& folder) {
-  const std::filesystem::path home = log_of(process.pid).parent_path();
+  const std::filesystem::path home = process.log().parent_path();
   std::error_code unknown;
   if (home.empty() || std::filesystem::equivalent(home, folder, unknown)) return false;
   return std::ranges::any_of(find_pid_files(home, ""), [&](const std::filesystem::path& file) {
-    const auto named = parse_pid_file(file);
+    const auto named = parse_pid_text(read_all(file));
     return named && named->pid == process.pid && named->start_time == process.start_time;
   });
 }
@@ -226,6 +208,11 @@ std::optional<std::string> Process::option(std::string_view name) const {
   return std::nullopt;
 }
 
+std::filesystem::path Process::log() const {
+  std::error_code ignored;
+  return std::filesystem::read_symlink(fmt::format("/proc/{}/fd/1", pid), ignored);
+}
+
 std::optional<std::string> Process::reap() const {
   int status = 0;
   pid_t reaped = 0;
@@ -233,12 +220,32 @@ std::optional<std::string> Process::reap() const {
     reaped = ::waitpid(pid, &status, WNOHANG);
   } while (reaped < 0 && errno == EINTR);
   if (reaped != pid) return std::nullopt;
+  return end_text(status);
+}
+
+std::string end_text(int status) {
   if (!WIFSIGNALED(status)) return fmt::format("exit code {}", WEXITSTATUS(status));
   return fmt::format("signal {} ({})", WTERMSIG(status), ::strsignal(WTERMSIG(status)));
 }
 
+std::string pid_line(const Process& process) {
+  return fmt::format("{} {} {}{}", process.pid, process.start_time, boot_id(),
+                     process.stopping ? " stopping" : "");
+}
+
+std::optional<Process> parse_pid_text(const std::string& text) {
+  std::istringstream in(text);
+  Process process;
+  std::string boot;
+  std::string mark;
+  if (!(in >> process.pid >> process.start_time >> boot) || process.pid <= 0) return std::nullopt;
+  if (boot != boot_id()) return std::nullopt;
+  process.stopping = in >> mark && mark == "stopping";
+  return process;
+}
+
 std::optional<Process> read_pid_file(const std::filesystem::path& file) {
-  const auto process = parse_pid_file(file);
+  const auto process = parse_pid_text(read_all(file));
   if (process && runs_in_other_folder(*process, file.parent_path())) return std::nullopt;
   return process;
 }
@@ -288,7 +295,7 @@ std::vector<std::pair<Process, std::filesystem::path>> find_orphans(
     const std::filesystem::path pid_file = data_dir / its_pid_file.filename();
     if (pid_file_entry(pid_file) != std::string(kPidFileVariable) + its_pid_file.string()) continue;
     // The nodes of a folder that was only moved still have their logs.
-    if (!log_of(process.pid).string().ends_with(" (deleted)")) continue;
+    if (!process.log().string().ends_with(" (deleted)")) continue;
     const auto recorded = read_pid_file(pid_file);
     if (!recorded || recorded->pid != process.pid) orphans.emplace_back(process, pid_file);
   }
@@ -296,10 +303,7 @@ std::vector<std::pair<Process, std::filesystem::path>> find_orphans(
 }
 
 Result<void> write_pid_file(const std::filesystem::path& file, const Process& process) {
-  return os::replace_file(file,
-                          fmt::format("{} {} {}{}\n", process.pid, process.start_time, boot_id(),
-                                      process.stopping ? " stopping" : ""),
-                          {.sync = os::Sync::nothing});
+  return os::replace_file(file, pid_line(process) + "\n", {.sync = os::Sync::nothing});
 }
 
 Result<std::filesystem::path> find_program(const std::string& name) {
@@ -316,15 +320,6 @@ Result<std::filesystem::path> find_program(const std::string& name) {
   }
   return Error{ErrorCode::io, fmt::format("cannot find {} next to {} or on PATH; build it first",
                                           name, self.string())};
-}
-
-std::uintmax_t rotate_log(const std::filesystem::path& log) {
-  std::error_code error;
-  const auto size = std::filesystem::file_size(log, error);
-  if (error) return 0;
-  if (size <= kLogBytesMax) return size;
-  std::filesystem::rename(log, log.string() + ".1", error);
-  return error ? size : 0;
 }
 
 Result<pid_t> spawn(const DaemonArguments& arguments, const std::filesystem::path& log) {
@@ -349,29 +344,6 @@ Result<pid_t> spawn(const DaemonArguments& arguments, const std::filesystem::pat
     return io_error("cannot start a thread", error.code().value());
   }
   return started.get();
-}
-
-std::string last_lines(const std::filesystem::path& file, std::size_t lines, std::uintmax_t from) {
-  constexpr std::streamoff kBytesMax = std::streamoff{64} << 10;  // a log may be long
-  std::ifstream in(file, std::ios::binary | std::ios::ate);
-  if (!in) return {};
-  const std::streamoff size = in.tellg();
-  in.seekg(std::max(static_cast<std::streamoff>(from), size - kBytesMax));
-  std::deque<std::string> last;
-  for (std::string line; std::getline(in, line);) {
-    last.push_back(line + "\n");
-    if (last.size() > lines) last.pop_front();
-  }
-  std::string text;
-  for (const std::string& line : last) text += line;
-  return text;
-}
-
-std::string quote_log(const std::filesystem::path& log, std::uintmax_t from) {
-  constexpr std::size_t kLinesShown = 8;
-  std::string lines = last_lines(log, kLinesShown, from);
-  lines.erase(lines.find_last_not_of('\n') + 1);
-  return "Its log " + log.string() + (lines.empty() ? " is empty" : ":\n" + lines);
 }
 
 std::string read_all(const std::filesystem::path& file) {

@@ -3,7 +3,8 @@
 // node-N.pid := pid start_time boot_id [ "stopping" ] LF
 //
 // Start time and boot id make sure that a pid that the system has given to another process is not
-// taken for the node. "stopping" says that the process was told to end.
+// taken for the node. "stopping" says that the process was told to end. A supervisor adds a second
+// line (supervision/supervision.hpp).
 //
 // On a full disk there may be no such file. A node also writes its pid over the one in its lock
 // file, which needs no room, and its environment shows that it was started for this pid file.
@@ -24,9 +25,6 @@
 
 namespace paxledger::local_cluster {
 
-// A log file larger than this is renamed before a node is started.
-inline constexpr std::uintmax_t kLogBytesMax = std::uintmax_t{64} << 20;
-
 enum class ProcessState { stopped, running, paused };
 [[nodiscard]] std::string_view to_string(ProcessState state);
 
@@ -44,9 +42,19 @@ struct Process {
   [[nodiscard]] bool listens_on(std::uint16_t port) const;
   // The value of an option on its command line, such as "--config".
   [[nodiscard]] std::optional<std::string> option(std::string_view name) const;
-  // How it ended, e.g. "exit code 3" or "signal 9 (Killed)", if it is a child that has ended.
+  // The present path of its log, which follows a folder that is moved; or an empty one.
+  [[nodiscard]] std::filesystem::path log() const;
+  // How it ended, as end_text() says it, if it is a child that has ended.
   [[nodiscard]] std::optional<std::string> reap() const;
 };
+
+// Returns a text such as "exit code 3" or "signal 9 (Killed)" for a status from waitpid().
+[[nodiscard]] std::string end_text(int status);
+
+// The first line of a pid file, without its LF; and the process that such a text names in this
+// boot.
+[[nodiscard]] std::string pid_line(const Process& process);
+[[nodiscard]] std::optional<Process> parse_pid_text(const std::string& text);
 
 // Returns nothing if there is no valid file of this boot, or if it came with a copy of the folder
 // in which the process runs.
@@ -76,10 +84,6 @@ struct DaemonArguments {
   std::filesystem::path pid_file;  // for find_lock_holder()
 };
 
-// Prepares the log of a process that is about to start: renames a large one to NAME.1. Returns the
-// offset at which the process will begin to write.
-std::uintmax_t rotate_log(const std::filesystem::path& log);
-
 // Starts a daemon in a session of its own, with its output appended to `log`, or discarded if
 // the disk has no room for that file. Errors: io.
 [[nodiscard]] Result<pid_t> spawn(const DaemonArguments& arguments,
@@ -87,11 +91,6 @@ std::uintmax_t rotate_log(const std::filesystem::path& log);
 
 // Empty if it cannot be read.
 [[nodiscard]] std::string read_all(const std::filesystem::path& file);
-// The end of a log, for the message about a process that failed.
-[[nodiscard]] std::string quote_log(const std::filesystem::path& log, std::uintmax_t from);
-// The last lines of a text file, from offset `from` on; empty if it cannot be read.
-[[nodiscard]] std::string last_lines(const std::filesystem::path& file, std::size_t lines,
-                                     std::uintmax_t from = 0);
 
 // Allows one command at a time to start and stop nodes, or to change the recorded faults. The file
 // stays; the lock ends with the object, or with the process.

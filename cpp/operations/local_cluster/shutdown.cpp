@@ -6,16 +6,17 @@
 #include <vector>
 
 #include "base/try.hpp"
-#include "operations/local_cluster/companions/supervisor.hpp"
+#include "operations/local_cluster/companions/companions.hpp"
 #include "operations/local_cluster/deleted_nodes.hpp"
 #include "operations/local_cluster/edits/records.hpp"
+#include "operations/local_cluster/ending.hpp"
 #include "operations/local_cluster/nodes/fault_file.hpp"
 
 namespace paxledger::local_cluster {
 
 Result<void> Shutdown::check_loses_nothing() const {
   RETURN_IF_ERROR(check_survives_end(configuration(), configuration().node_ids()));
-  return supervise(context_).check_may_end();
+  return companions_of(context_).check_may_end();
 }
 
 Result<std::size_t> Shutdown::down(DataLoss loss) {
@@ -36,10 +37,10 @@ Result<std::size_t> Shutdown::down(DataLoss loss) {
   return *orphans + recorded;
 }
 
-Result<void> Shutdown::end_all(bool kill) {
+Result<void> Shutdown::end_all(bool kill, std::vector<CompanionKind> kinds) {
   // A process that stays must not keep the others running.
   const Result<std::size_t> orphans = end_orphans(kill);
-  Result<void> fronts_ended = supervise(context_).stop(kill);
+  Result<void> fronts_ended = companions_of(context_, std::move(kinds)).stop(kill);
   const auto nodes = processes_.own_nodes();
   RETURN_IF_ERROR(processes_.end({nodes.begin(), nodes.end()}, kill));
   if (!orphans) return orphans.error();
@@ -67,12 +68,12 @@ Result<std::size_t> Shutdown::end_recorded(DataLoss loss) {
   ASSIGN_OR_RETURN(control, context_.lock("control.lock"));
   std::set<NodeId> running;
   for (const NodeId node : processes_.own_nodes()) {
-    if (processes_.status(node).state == ProcessState::stopped) continue;
+    if (processes_.status(node).pid == 0 && !processes_.is_supervised(node)) continue;
     RETURN_IF_ERROR(processes_.check_identity(node));
     running.insert(node);
   }
   record_run_if_any_data(configuration());
-  const Supervisor companions = supervise(context_);
+  const Companions companions = companions_of(context_);
   if (loss == DataLoss::refuse) RETURN_IF_ERROR(companions.check_may_end());
   // Fronts first, so that they can close their sessions. One that stays must not keep the nodes up.
   const Result<void> fronts_ended = companions.stop(false);

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstddef>
+#include <vector>
 
+#include "operations/local_cluster/companions/companion.hpp"
 #include "operations/local_cluster/context.hpp"
 #include "operations/local_cluster/nodes/node_processes.hpp"
 
@@ -16,8 +18,8 @@ class Shutdown {
   [[nodiscard]] Result<void> check_loses_nothing() const;
   // As LocalCluster::down().
   [[nodiscard]] Result<std::size_t> down(DataLoss loss);
-  // As LocalCluster::end_all().
-  [[nodiscard]] Result<void> end_all(bool kill);
+  // As LocalCluster::end_all(), but it ends only these kinds of companions.
+  [[nodiscard]] Result<void> end_all(bool kill, std::vector<CompanionKind> kinds);
 
  private:
   // Ends the processes that no pid file names any more, because their folder was deleted. This and

@@ -7,6 +7,7 @@
 #include "core/ledger/block.hpp"
 #include "operations/health/bus/bus_health.hpp"
 #include "operations/health/health.hpp"
+#include "operations/local_cluster/supervision/restart_counts.hpp"
 
 namespace paxledger::console {
 namespace {
@@ -200,6 +201,7 @@ void Watcher::add_health() {
   health::Health health = health::assess(reports);
   if (is_watched_) bus_.refresh(health);
   health::assess_bus(bus_.report(), health);
+  health::assess_restarts(local_cluster::count_restarts(configuration_), health);
   // The kinds of problems that do not replace the page's own headline.
   static constexpr auto kNotShown =
       std::to_array<std::string_view>({"down", "cut_off", "repairing", "non_voting", "behind",

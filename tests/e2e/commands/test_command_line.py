@@ -124,8 +124,8 @@ def test_heal_brings_back_every_node_and_link(lab: Cluster) -> None:
     after = lab.daemons()
     assert after[3] != before[3] and after[4] == before[4]
 
-    # A node that ended by itself is not started, but named.
-    os.kill(after[5], signal.SIGKILL)
+    # A node that ended without a fault is not started, but named.
+    os.kill(after[5], signal.SIGTERM)
     wait_until("node 5 has ended", lambda: status(lab)[5]["process"] == "stopped")
     refused = lab.command("fault", "heal")
     assert refused.returncode == OTHER and "node 5 stopped without" in refused.stderr, refused

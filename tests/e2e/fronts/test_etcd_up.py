@@ -17,6 +17,7 @@ import paxledger
 from cluster import BIN_DIR, ROOT
 from etcd_front import Gateway, require_front
 from ports import PortBlock
+from supervised import kill_supervisors
 from typed_input import shell
 from waiting import wait_until
 
@@ -98,6 +99,7 @@ def test_status_shows_a_front_that_does_not_run(make_cluster, add_fronts, open_c
     pid = fronts_of(cluster)[1]
     os.kill(pid, signal.SIGSTOP)
     wait_until("it is paused", lambda: problems() == [("front_down", "etcd front paused")])
+    kill_supervisors(cluster.data_dir)
     os.kill(pid, signal.SIGKILL)
     wait_until("it is dead", lambda: problems() == [("front_down", "etcd front stopped")])
     assert "node 1: etcd front stopped" in cluster.json("status", code=OTHER)["summary"]

@@ -24,6 +24,7 @@ from console import Console, OpenConsole, run_copied
 from paxledger import op, sim
 from paxledger.cluster.widget import WorldWidget
 from stored_objects import PASSWORD, SYSTEM, application, under
+from supervised import kill_supervisors
 from waiting import scaled, wait_until
 from zeromq_probe import publish
 
@@ -654,6 +655,7 @@ def test_the_cluster_ends_and_begins_anew(cluster: Cluster, page: Page) -> None:
     expect(headline).to_contain_text("3 nodes, node")
     cluster.client().put(b"a", b"new")
     expect(open_block(page, "a")).to_contain_text("put a new")
+    kill_supervisors(cluster.data_dir)
     for process in cluster.daemons().values():
         os.kill(process, signal.SIGKILL)
     expect(stopped).to_have_count(3)

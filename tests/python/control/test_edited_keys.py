@@ -21,6 +21,7 @@ from ports import PortBlock
 RESTART = "`paxledger restart`"
 KEY = "rq:rM>}U?@Lns47E1%kR.o@n%FcmmsL/@{H8]yf7"
 FREE = object()  # This stands for a free address.
+GROUP = {"zeromq.group": "workers"}
 LISTS = ("nodes", "zeromq")  # An edit concerns the first item.
 TLS = {"etcd.cert_file": "tls.crt", "etcd.key_file": "tls.key"}
 HTTPS = {"mirror.from": ["https://127.0.0.1:1"]}
@@ -98,8 +99,13 @@ ROWS = {
     "zeromq.group": row("workers", on="bus", named="zeromq"),
     "zeromq.subscriber": row("archive", on="bus", named="zeromq"),
     "zeromq.since": row("10min", on="bus", named="zeromq"),
-    "zeromq.resend": row(5, on="bus", also={"zeromq.group": "workers"}, named="zeromq"),
+    "zeromq.resend": row(5, on="bus", also=GROUP, named="zeromq"),
     "zeromq.insecure": row(True, on="bus", named="zeromq"),
+    "zeromq.side": row("workers", on="bus", also=GROUP, named="zeromq"),
+    "zeromq.worker_timeout": row("1min", on="bus", also=GROUP, named="zeromq"),
+    "zeromq.curve": row({"secret": "front.key_secret"}, on="bus", named="zeromq"),
+    "zeromq_journal.dir": row("journal", on="bus", named="zeromq_journal"),
+    "zeromq_journal.size": row("1GiB", on="bus", named="zeromq_journal"),
     "zeromq_http": row(FREE, on="bus"),
 }
 

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "client/transport/client.hpp"
+#include "operations/local_cluster/logs.hpp"
 #include "unit/client/fake_node.hpp"
 #include "unit/local_cluster/scripted_cluster.hpp"
 

@@ -10,6 +10,8 @@
 #include <fstream>
 #include <thread>
 
+#include "operations/local_cluster/logs.hpp"
+
 namespace paxledger::local_cluster {
 namespace {
 

@@ -1,7 +1,7 @@
 // Describes a companion: a process that runs beside the nodes as their client, such as a front or
-// the mirror. The Supervisor starts and stops all of them.
+// the mirror. The class Companions starts and stops all of them.
 //
-// A new kind of companion needs a CompanionKind, and a line in companion_kinds() (supervisor.cpp).
+// A new kind of companion needs a CompanionKind, and a line in companion_kinds() (companions.cpp).
 #pragma once
 
 #include <filesystem>
@@ -13,7 +13,6 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "network/config/configuration.hpp"
-#include "operations/health/bus/held_messages.hpp"
 #include "operations/local_cluster/process.hpp"
 
 namespace paxledger::local_cluster {
@@ -24,8 +23,8 @@ struct CompanionHost {
   std::filesystem::path programs;  // their folder; if empty, that of this executable, or PATH
   bool die_with_parent = false;
   std::function<void(const std::string&)> tell;
-  std::function<Result<void>()> sleep;                     // for a moment; an error ends the wait
-  std::function<void(const health::Losses&)> note_losses;  // gets what has ended with a companion
+  std::function<Result<void>()> sleep;                    // for a moment; an error ends the wait
+  std::function<void(const std::string&)> note_unstored;  // as Options::unstored
 
   // Errors: io, if there is no such program.
   [[nodiscard]] Result<std::filesystem::path> program(const std::string& name) const;
@@ -40,6 +39,7 @@ struct Companion {
   // Whether a restart ends the old process only after the new one serves. The two must then be able
   // to share their ports.
   bool overlaps = false;
+  bool may_finish = false;  // Its start has also succeeded if it exits with 0.
 
   // Optional. Runs right before each start, and returns false to leave the start out.
   std::function<Result<bool>()> prepare;
@@ -47,8 +47,12 @@ struct Companion {
   // After the error `timeout`, whose text continues the label, the process is killed. After other
   // errors it runs on.
   std::function<Result<std::string>(const Process&)> await;
-  // Optional. Runs once the new process serves, and the old one beside it has ended.
-  std::function<void()> after_overlap;
+  // Optional. Makes the running process take over the configuration. Returns false if only a new
+  // process can.
+  std::function<Result<bool>(const Process&)> reload;
+  // Optional. Runs after a reload, or once the new process serves and the old one has ended.
+  // Returns false if the process has nothing left to do, and is to be stopped.
+  std::function<Result<bool>(const Process&)> settle;
 };
 
 struct CompanionKind {
@@ -60,19 +64,23 @@ struct CompanionKind {
   // kind is started or replaced. `timeout` is how long the user waits for a start.
   std::function<Result<std::vector<Companion>>(const CompanionHost&, Duration timeout)> describe;
 
-  // The rest is set only for a kind that holds messages, of which it has the only copy until the
-  // cluster confirms them. Such a kind has one companion, whose file is PREFIXpid.
+  // The rest is set only for a kind that holds messages until the cluster confirms them. Such a
+  // kind has one companion, whose file is PREFIXpid.
   struct Holding {
-    using CountLosses = std::function<health::Losses(const std::vector<pid_t>& ended)>;
+    using Step = std::function<Result<void>()>;
 
-    // Errors: configuration, if the file asks for none on this machine.
+    // Errors: configuration, if this machine needs none.
     std::function<Result<void>(const config::Configuration&)> check_is_wanted;
     // Whether one answers, whoever has started it.
     std::function<bool(const config::Configuration&)> answers;
-    // Waits while the running process stores what it holds. Errors: io, if it cannot.
+    // Whether one runs that can take over the configuration without a new process.
+    std::function<bool(const CompanionHost&)> can_reload;
+    // Whether one runs for which a reload may change something.
+    std::function<bool(const config::Configuration&)> may_be_outdated;
+    // Waits while the running process stores what would end with it. Errors: io, if it cannot.
     std::function<Result<void>(const CompanionHost&)> check_may_end;
-    // Call it before the processes are told to end, and its result with those that have ended.
-    std::function<CountLosses(const config::Configuration&)> count_losses;
+    // Runs a step that ends the process, and tells the host of the messages that it has left.
+    std::function<Result<void>(const CompanionHost&, const Step&)> end_with;
   };
   std::optional<Holding> holding;
 };

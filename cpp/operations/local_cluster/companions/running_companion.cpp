@@ -6,11 +6,11 @@
 #include <csignal>
 #include <cstring>
 #include <utility>
-#include <vector>
 
 #include "base/invariant.hpp"
 #include "base/try.hpp"
-#include "operations/local_cluster/companions/supervisor.hpp"
+#include "operations/local_cluster/ending.hpp"
+#include "operations/local_cluster/supervision/supervision.hpp"
 
 namespace paxledger::local_cluster {
 
@@ -47,8 +47,11 @@ Result<void> RunningCompanion::check_is_wanted() const {
 }
 
 Result<void> RunningCompanion::signal(int number) const {
+  const bool ends_it = number == SIGTERM || number == SIGKILL;
+  ASSIGN_OR_RETURN(was_supervised, ends_it ? dismiss_supervisor(pid_file()) : Result<bool>(false));
   const std::optional<Process> found = find();
   if (!found) {
+    if (was_supervised) return {};  // It has crashed, and now stays down.
     RETURN_IF_ERROR(check_is_wanted());
     if (holding_.answers(host_.configuration)) {
       return Error{ErrorCode::bad_request,
@@ -60,13 +63,13 @@ Result<void> RunningCompanion::signal(int number) const {
     return Error{ErrorCode::bad_request, label_ + " is not running"};
   }
   Process process = *found;
-  if (number == SIGTERM || number == SIGKILL) {
+  if (ends_it) {
     process.stopping = true;
     (void)write_pid_file(pid_file(), process);  // A full disk must not prevent a stop.
     const auto end = [&] {
       return signal_until_ended({process}, label_, number == SIGKILL, host_.sleep);
     };
-    return number == SIGKILL ? end() : count_losses_of(end);  // A crash gives no notice.
+    return number == SIGKILL ? end() : holding_.end_with(host_, end);  // A crash gives no notice.
   }
   if (::kill(process.pid, number) != 0) {
     return Error{ErrorCode::io, fmt::format("cannot signal {} (process {}): {}", label_,
@@ -82,24 +85,6 @@ Result<void> RunningCompanion::check_may_end() const {
   // A paused process cannot tell what it holds, and its stop would resume it anyway.
   if (state() == ProcessState::paused) RETURN_IF_ERROR(signal(SIGCONT));
   return holding_.check_may_end(host_);
-}
-
-Result<void> RunningCompanion::count_losses_of(const std::function<Result<void>()>& step) const {
-  // After an interrupted overlap, there are two.
-  std::vector<Process> running;
-  for (const auto& file : find_pid_files(host_.configuration.data_dir, prefix_)) {
-    const auto process = read_pid_file(file);
-    if (process && process->state() != ProcessState::stopped) running.push_back(*process);
-  }
-  if (running.empty()) return step();
-  const auto count = holding_.count_losses(host_.configuration);
-  Result<void> done = step();
-  std::vector<pid_t> ended;
-  for (const Process& process : running) {
-    if (process.state() == ProcessState::stopped) ended.push_back(process.pid);
-  }
-  host_.note_losses(count(ended));
-  return done;
 }
 
 }  // namespace paxledger::local_cluster

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <filesystem>
-#include <functional>
 #include <optional>
 #include <string>
 
@@ -20,16 +19,14 @@ class RunningCompanion {
   [[nodiscard]] ProcessState state() const;
   // Whether it has started since the last stop of all companions, but has ended or is ending.
   [[nodiscard]] bool is_missing() const;
-  // Errors: configuration, if the file asks for none on this machine.
+  // Errors: configuration, if this machine needs none.
   [[nodiscard]] Result<void> check_is_wanted() const;
 
   // Sends SIGKILL, SIGTERM, SIGSTOP or SIGCONT, and waits for the effect. Errors: configuration;
   // bad_request, if it does not run, or somebody else runs it; io.
   [[nodiscard]] Result<void> signal(int number) const;
-  // Waits until it has stored what it holds. Errors: io, if it cannot.
+  // Waits until it has stored what would end with it. Errors: io, if it cannot.
   [[nodiscard]] Result<void> check_may_end() const;
-  // Runs a step that may end it, and tells the host of the messages that have ended with it.
-  [[nodiscard]] Result<void> count_losses_of(const std::function<Result<void>()>& step) const;
 
  private:
   // Returns the process, unless it has ended.

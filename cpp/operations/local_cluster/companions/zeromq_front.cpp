@@ -4,12 +4,10 @@
 
 #include <algorithm>
 #include <chrono>
-#include <memory>
 
 #include "base/try.hpp"
-#include "operations/health/bus/bus_words.hpp"
-#include "operations/health/bus/held_messages.hpp"
-#include "operations/local_cluster/companions/zeromq_user.hpp"
+#include "operations/local_cluster/companions/zeromq_journal.hpp"
+#include "operations/local_cluster/companions/zeromq_reload.hpp"
 #include "operations/local_cluster/edits/records.hpp"
 
 namespace paxledger::local_cluster {
@@ -18,14 +16,40 @@ namespace {
 constexpr const char* kZeromqLabel = "the ZeroMQ front";
 constexpr Duration kZeromqStartTimeoutMin = std::chrono::seconds(30);
 
-// Whether a front runs that no Supervisor has started. A second one would share its ports.
-bool has_foreign_front(const config::Configuration& configuration) {
+// Without entries, a front still stores what the journal holds.
+bool needs_front(const config::Configuration& configuration) {
+  return !config::zeromq_entries_here(configuration).empty() ||
+         journal_may_hold_messages(configuration);
+}
+
+std::optional<Process> find_front(const std::filesystem::path& pid_file) {
+  const auto process = read_pid_file(pid_file);
+  return process && process->state() != ProcessState::stopped ? process : std::nullopt;
+}
+
+// Returns the report of a front that no command has started. A second one would share its ports.
+std::optional<health::FrontReport> ask_foreign_front(const config::Configuration& configuration) {
   for (const auto& file : find_pid_files(configuration.data_dir, "zeromq.")) {
-    const auto process = read_pid_file(file);
-    if (process && process->state() != ProcessState::stopped) return false;
+    if (find_front(file)) return std::nullopt;
   }
-  const health::FrontReport::State state = health::ask_front(configuration.zeromq_socket()).state;
-  return state == health::FrontReport::State::running || state == health::FrontReport::State::hung;
+  health::FrontReport report = health::ask_front(configuration.zeromq_socket());
+  const bool runs = report.state == health::FrontReport::State::running ||
+                    report.state == health::FrontReport::State::hung;
+  return runs ? std::optional(std::move(report)) : std::nullopt;
+}
+
+Result<bool> prepare_zeromq(const CompanionHost& host) {
+  const config::Configuration& configuration = host.configuration;
+  if (const auto foreign = ask_foreign_front(configuration)) {
+    const char* const advice = foreign->journal_dir.empty()
+                                   ? "restart it"
+                                   : "send it SIGHUP, as `systemctl reload paxledger-zeromq` does";
+    host.tell(fmt::format("{} is already running, as a service or by hand. To apply edits, {}",
+                          kZeromqLabel, advice));
+    return false;
+  }
+  RETURN_IF_ERROR(write_record(zeromq_pid_file(configuration), configuration, 0));
+  return true;
 }
 
 // The pid tells the new front from the one that it replaces.
@@ -55,36 +79,27 @@ Result<std::vector<Companion>> describe_zeromq(const CompanionHost& host, Durati
   const config::Configuration& configuration = host.configuration;
   const auto entries = config::zeromq_entries_here(configuration);
   tell_of_entries_elsewhere(host, entries);
-  if (entries.empty()) return std::vector<Companion>();
+  if (!needs_front(configuration)) return std::vector<Companion>();
   ASSIGN_OR_RETURN(program, host.program("paxledger"));
-  // Like a node, the front reads its settings from a record if they differ from the file.
-  const bool needs_record = !matches_its_file(configuration);
-  const auto pid_file = zeromq_pid_file(configuration);
-  Companion front{.name = "zeromq", .label = kZeromqLabel, .program = std::move(program)};
-  front.flags = {"zeromq", "--file", needs_record ? record_file(pid_file) : configuration.file};
+  Companion front{.name = "zeromq", .label = kZeromqLabel, .program = program};
+  front.flags = {"zeromq", "--file", zeromq_settings_file(configuration)};
   front.overlaps = true;
-  front.prepare = [&host, needs_record, pid_file]() -> Result<bool> {
-    if (has_foreign_front(host.configuration)) {
-      host.tell(fmt::format("{} is already running, as a service or by hand", kZeromqLabel));
-      return false;
-    }
-    if (needs_record) RETURN_IF_ERROR(write_record(pid_file, host.configuration, 0));
-    return true;
-  };
+  front.may_finish = entries.empty();
+  front.prepare = [&host] { return prepare_zeromq(host); };
   front.await = [&host, timeout](const Process& process) {
     return await_zeromq(host, process, timeout);
   };
-  front.after_overlap = [&host] {
-    const auto narrowed = narrow_zeromq_user(host.configuration);
-    if (narrowed) return;
-    host.tell(fmt::format("warning: {} may keep the rights of earlier entries: {}", kZeromqLabel,
-                          narrowed.error().message));
+  front.reload = [&host, timeout, path = program](const Process& process) -> Result<bool> {
+    if (!front_can_reload(host.configuration, process, path)) return false;
+    RETURN_IF_ERROR(reload_front(host, process, timeout));
+    return true;
   };
+  front.settle = [&host](const Process& process) { return settle_front(host, process); };
   return std::vector{std::move(front)};
 }
 
 Result<void> check_has_zeromq(const config::Configuration& configuration) {
-  if (!config::zeromq_entries_here(configuration).empty()) return {};
+  if (needs_front(configuration)) return {};
   return Error{ErrorCode::configuration,
                fmt::format("there is no ZeroMQ front: {} has no entry in `zeromq` for this machine",
                            configuration.file.string())};
@@ -95,29 +110,32 @@ bool front_answers(const config::Configuration& configuration) {
          health::FrontReport::State::stopped;
 }
 
-Result<void> check_all_stored(const CompanionHost& host) {
-  ASSIGN_OR_RETURN(held, health::await_stored(host.configuration, host.sleep));
-  if (held.messages == 0) return {};
-  return Error{
-      ErrorCode::io,
-      fmt::format("the ZeroMQ front keeps running, because it has the only copy of {} that the "
-                  "cluster does not take.\n`paxledger status` shows why. Start the nodes with "
-                  "`paxledger up`, or make room for the messages, and then try again.\nTo give "
-                  "these messages up, add --accept-data-loss, or call "
-                  "stop(accept_data_loss=True) in Python.",
-                  health::held_text(held))};
+bool running_front_can_reload(const CompanionHost& host) {
+  const auto process = find_front(zeromq_pid_file(host.configuration));
+  const auto program = host.program("paxledger");
+  return process && program && front_can_reload(host.configuration, *process, *program);
 }
 
-CompanionKind::Holding::CountLosses count_lost_messages(
-    const config::Configuration& configuration) {
-  return std::bind_front(&health::LossCount::read,
-                         std::make_shared<health::LossCount>(configuration));
+bool front_may_be_outdated(const config::Configuration& configuration) {
+  const auto process = find_front(zeromq_pid_file(configuration));
+  if (!process) return false;
+  const auto changed =
+      changes_since_start(zeromq_pid_file(configuration), process->pid, configuration);
+  // No record tells whether the content of a key file has changed.
+  const auto has_curve = [](const config::ZeromqEntry& entry) { return entry.curve.has_value(); };
+  return !changed || !changed->empty() ||
+         std::ranges::any_of(configuration.zeromq.entries, has_curve);
 }
 
 }  // namespace
 
 std::filesystem::path zeromq_pid_file(const config::Configuration& configuration) {
   return configuration.data_dir / "zeromq.pid";
+}
+
+std::filesystem::path zeromq_settings_file(const config::Configuration& configuration) {
+  const bool needs_secret = !configuration.secret_key.empty() && matches_its_file(configuration);
+  return needs_secret ? configuration.file : record_file(zeromq_pid_file(configuration));
 }
 
 std::optional<health::FrontReport> ask_own_front(const config::Configuration& configuration) {
@@ -139,7 +157,7 @@ std::optional<health::FrontReport> ask_own_front(const config::Configuration& co
     report.pid = process->pid;
     return report;
   }
-  if (config::zeromq_entries_here(configuration).empty()) return std::nullopt;
+  if (!needs_front(configuration)) return std::nullopt;
   return report;
 }
 
@@ -159,8 +177,10 @@ CompanionKind zeromq_front_kind() {
           .describe = describe_zeromq,
           .holding = CompanionKind::Holding{.check_is_wanted = check_has_zeromq,
                                             .answers = front_answers,
-                                            .check_may_end = check_all_stored,
-                                            .count_losses = count_lost_messages}};
+                                            .can_reload = running_front_can_reload,
+                                            .may_be_outdated = front_may_be_outdated,
+                                            .check_may_end = check_front_may_end,
+                                            .end_with = end_front_with}};
 }
 
 }  // namespace paxledger::local_cluster

@@ -13,8 +13,13 @@ namespace paxledger::local_cluster {
 
 [[nodiscard]] std::filesystem::path zeromq_pid_file(const config::Configuration& configuration);
 
+// Returns the file that a front of these commands reads: its record, unless cluster.yaml names a
+// user.
+[[nodiscard]] std::filesystem::path zeromq_settings_file(
+    const config::Configuration& configuration);
+
 // Asks the front of this machine, also one that runs as a service. Returns nothing if none runs,
-// and the configuration names none.
+// and this machine needs none.
 [[nodiscard]] std::optional<health::FrontReport> ask_own_front(
     const config::Configuration& configuration);
 

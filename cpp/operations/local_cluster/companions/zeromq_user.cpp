@@ -12,6 +12,7 @@
 #include "core/kv/user.hpp"
 #include "network/net/key_file.hpp"
 #include "operations/health/bus/front_report.hpp"
+#include "operations/local_cluster/companions/zeromq_journal.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -57,8 +58,8 @@ Result<std::map<std::string, kv::User>> users_named(client::Client& client,
   return users;
 }
 
-Result<void> settle_zeromq_user(const config::Configuration& cluster, bool keeps_rights) {
-  kv::User wanted = wanted_zeromq_user(cluster);
+Result<void> settle_zeromq_user(const config::Configuration& cluster, kv::User wanted,
+                                bool keeps_rights) {
   ASSIGN_OR_RETURN(options, membership::client_options(cluster));
   ASSIGN_OR_RETURN(client, client::Client::connect(options));
   ASSIGN_OR_RETURN(others, users_named(*client, wanted.name));
@@ -93,9 +94,11 @@ Result<config::Configuration> zeromq_credentials(const config::Configuration& cl
   if (!needs_zeromq_user(cluster)) return cluster;
   std::error_code missing;
   const bool had_key = std::filesystem::exists(zeromq_key_file(cluster), missing);
-  const bool overlaps =
+  const bool keeps_rights =
+      journal_may_hold_messages(cluster) ||
       health::ask_front(cluster.zeromq_socket()).state != health::FrontReport::State::stopped;
-  if (const auto settled = settle_zeromq_user(cluster, overlaps); !settled) {
+  const auto settled = settle_zeromq_user(cluster, wanted_zeromq_user(cluster), keeps_rights);
+  if (!settled) {
     // A front that buffers is of more use during an outage than none.
     const ErrorCode code = settled.error().code;
     const bool is_outage =
@@ -110,8 +113,14 @@ Result<config::Configuration> zeromq_credentials(const config::Configuration& cl
   return credentials;
 }
 
-Result<void> narrow_zeromq_user(const config::Configuration& cluster) {
-  return needs_zeromq_user(cluster) ? settle_zeromq_user(cluster, false) : Result<void>();
+Result<void> fit_zeromq_user(const config::Configuration& cluster,
+                             const std::set<std::string>& other_topics) {
+  if (!needs_zeromq_user(cluster)) return {};
+  kv::User wanted = wanted_zeromq_user(cluster);
+  for (const std::string& topic : other_topics) {
+    wanted.prefix = common_prefix(wanted.prefix, topic + "#");
+  }
+  return settle_zeromq_user(cluster, std::move(wanted), false);
 }
 
 }  // namespace paxledger::local_cluster

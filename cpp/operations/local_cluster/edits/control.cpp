@@ -9,8 +9,8 @@
 
 #include "base/invariant.hpp"
 #include "base/try.hpp"
+#include "operations/local_cluster/companions/companions.hpp"
 #include "operations/local_cluster/companions/running_companion.hpp"
-#include "operations/local_cluster/companions/supervisor.hpp"
 #include "operations/local_cluster/deleted_nodes.hpp"
 #include "operations/local_cluster/edits/overrides.hpp"
 #include "operations/local_cluster/edits/rolling_restart.hpp"
@@ -181,10 +181,13 @@ Result<void> Control::bring_up(Duration timeout, Restarts restarts, bool starts_
                               find_outdated(configuration()).keys.contains("nodes.etcd");
   Result<void> started;
   if (has_new_fronts) {
-    started = supervise(context_, stateless_kinds()).restart(timeout, DataLoss::refuse);
+    started = companions_of(context_, stateless_kinds()).restart(timeout);
   }
   const auto rest = has_new_fronts ? holding_kinds() : companion_kinds();
-  if (started) started = supervise(context_, rest).start(timeout);
+  if (started) started = companions_of(context_, rest).start(timeout);
+  if (started && was_to_grow && resize_->joining().empty()) {
+    started = companions_of(context_, reloadable_kinds()).restart(timeout);
+  }
   if (started) return served;
   return Error{started.error().code, started.error().message + "\n" +
                                          (served ? "the nodes are ready" : served.error().message)};
@@ -212,7 +215,7 @@ Result<void> Control::start_companion(const CompanionKind& kind, Duration timeou
   const RunningCompanion companion(host_of(context_), kind);
   RETURN_IF_ERROR(companion.check_is_wanted());
   if (companion.state() == ProcessState::paused) return companion.signal(SIGCONT);
-  return supervise(context_, {kind}).start(timeout);
+  return companions_of(context_, {kind}).start(timeout);
 }
 
 // --- Applying the file --------------------------------------------------------------------------
@@ -223,23 +226,34 @@ Result<void> Control::apply(Duration timeout) {
   RETURN_IF_ERROR(stop_outdated(DataLoss::refuse));
   RETURN_IF_ERROR(bring_up(timeout, Restarts::all));
   if (!resize_->surplus().empty()) {
-    RETURN_IF_ERROR(shrink(timeout));
+    RETURN_IF_ERROR(shrink(timeout, DataLoss::refuse));
     RETURN_IF_ERROR(stop_outdated(DataLoss::refuse));
     RETURN_IF_ERROR(bring_up(timeout, Restarts::all));
   }
-  if (survey_.obstacle.empty()) {
-    const std::vector<std::string> outdated = find_outdated(configuration()).companions;
-    std::vector<CompanionKind> kinds = holding_kinds();
-    std::erase_if(kinds, [&](const CompanionKind& kind) {
-      return std::ranges::count(outdated, kind.label) == 0;
-    });
-    RETURN_IF_ERROR(supervise(context_, std::move(kinds)).restart(timeout, DataLoss::refuse));
-  }
+  if (survey_.obstacle.empty()) RETURN_IF_ERROR(update_holding(timeout, DataLoss::refuse));
   warn_of_unapplied();
   return check_overrides_count(context_, processes_);
 }
 
-Result<void> Control::shrink(Duration timeout) {
+std::vector<CompanionKind> Control::reloadable_kinds() const {
+  std::vector<CompanionKind> kinds = holding_kinds();
+  std::erase_if(kinds, [host = host_of(context_)](const CompanionKind& kind) {
+    return !kind.holding->can_reload(host);
+  });
+  return kinds;
+}
+
+Result<void> Control::update_holding(Duration timeout, DataLoss loss) const {
+  std::vector<CompanionKind> kinds = holding_kinds();
+  std::erase_if(kinds, [this](const CompanionKind& kind) {
+    return !kind.holding->may_be_outdated(configuration());
+  });
+  return companions_of(context_, std::move(kinds)).restart(timeout, {.loss = loss});
+}
+
+Result<void> Control::shrink(Duration timeout, DataLoss loss) {
+  // A front that knows only the leaving nodes could store nothing afterwards.
+  RETURN_IF_ERROR(update_holding(timeout, loss));
   RETURN_IF_ERROR(resize_->shrink(timeout));
   return survey_file();
 }
@@ -251,15 +265,20 @@ Result<void> Control::stop_outdated(DataLoss loss) {
     if (outdated.empty()) return {};
     RETURN_IF_ERROR(check_survives_end(configuration(), outdated.nodes));
     context_.tell(outdated.text(configuration()) + "; restarting");
-    // The other companions buffer meanwhile, and apply() replaces them without a pause.
-    RETURN_IF_ERROR(supervise(context_, stateless_kinds()).stop(false));
+    // The other companions buffer meanwhile, and apply() reloads them.
+    RETURN_IF_ERROR(companions_of(context_, stateless_kinds()).stop(false));
     return processes_.end({outdated.nodes.begin(), outdated.nodes.end()}, false);
   }
   Shutdown shutdown(context_, processes_);
   if (loss == DataLoss::refuse) RETURN_IF_ERROR(shutdown.check_loses_nothing());
   context_.tell("writes stop for a moment, because all nodes must get the new " +
                 key_list(survey_.needs_stop) + " at the same time");
-  RETURN_IF_ERROR(shutdown.end_all(false));
+  // A companion that can reload buffers meanwhile, and its programs keep their connections.
+  std::vector<CompanionKind> ending = companion_kinds();
+  std::erase_if(ending, [host = host_of(context_)](const CompanionKind& kind) {
+    return kind.holding && kind.holding->can_reload(host);
+  });
+  RETURN_IF_ERROR(shutdown.end_all(false, std::move(ending)));
   return survey_file();
 }
 
@@ -275,10 +294,10 @@ Result<void> Control::change_nodes(Duration timeout, DataLoss loss) {
     context_.tell("warning: " + served.error().message);
   }
   RETURN_IF_ERROR(grow(timeout, Restarts::all));
-  return resize_->surplus().empty() ? Result<void>() : shrink(timeout);
+  return resize_->surplus().empty() ? Result<void>() : shrink(timeout, loss);
 }
 
-Result<void> Control::restart_all(Duration timeout, DataLoss loss) {
+Result<void> Control::restart_all(Duration timeout, const RestartOptions& options) {
   RETURN_IF_ERROR(check_applicable());
   ASSIGN_OR_RETURN(reports, probe_.ask_nodes());
   RETURN_IF_ERROR(check_survives_restart(configuration(), reports));
@@ -287,7 +306,7 @@ Result<void> Control::restart_all(Duration timeout, DataLoss loss) {
   }
   const std::vector<NodeId> ids_before = configuration().node_ids();
   const std::vector<ProcessStatus> before = processes_.all();
-  RETURN_IF_ERROR(change_nodes(timeout, loss));
+  RETURN_IF_ERROR(change_nodes(timeout, options.loss));
   std::vector<NodeId> fresh = configuration().nodes_here();
   std::erase_if(fresh, [&](NodeId node) {
     const pid_t pid = processes_.status(node).pid;
@@ -306,7 +325,7 @@ Result<void> Control::restart_all(Duration timeout, DataLoss loss) {
   if (const auto done = restart.run(nodes); !done) return restart.explain(done.error());
   // The companions come last, because the restarted nodes may take what they hold, as with a higher
   // data limit.
-  if (auto replaced = supervise(context_).restart(timeout, loss); !replaced) {
+  if (auto replaced = companions_of(context_).restart(timeout, options); !replaced) {
     if (!is_interrupt(replaced.error())) context_.tell("the nodes have restarted");
     return replaced;
   }
@@ -315,11 +334,13 @@ Result<void> Control::restart_all(Duration timeout, DataLoss loss) {
 }
 
 Result<void> Control::restart_companion(const CompanionKind& kind, Duration timeout,
-                                        DataLoss loss) {
+                                        const RestartOptions& options) {
   RETURN_IF_ERROR(check_applicable());
   if (!survey_.needs_stop.empty()) return Error{ErrorCode::configuration, stop_warning(survey_)};
-  RETURN_IF_ERROR(RunningCompanion(host_of(context_), kind).check_is_wanted());
-  RETURN_IF_ERROR(supervise(context_, {kind}).restart(timeout, loss));
+  const RunningCompanion companion(host_of(context_), kind);
+  // One whose entries were all removed is stopped.
+  if (companion.state() == ProcessState::stopped) RETURN_IF_ERROR(companion.check_is_wanted());
+  RETURN_IF_ERROR(companions_of(context_, {kind}).restart(timeout, options));
   warn_of_unapplied();
   return {};
 }

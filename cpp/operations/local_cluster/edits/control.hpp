@@ -31,11 +31,11 @@ class Control {
 
   [[nodiscard]] Result<void> up(Duration timeout, const UpOptions& options);
   [[nodiscard]] Result<void> apply(Duration timeout);
-  [[nodiscard]] Result<void> restart_all(Duration timeout, DataLoss loss);
+  [[nodiscard]] Result<void> restart_all(Duration timeout, const RestartOptions& options);
   [[nodiscard]] Result<void> start(NodeId node);
   [[nodiscard]] Result<void> start_companion(const CompanionKind& kind, Duration timeout);
   [[nodiscard]] Result<void> restart_companion(const CompanionKind& kind, Duration timeout,
-                                               DataLoss loss);
+                                               const RestartOptions& options);
 
  private:
   // Reads the file again, and takes on the configuration of the survey.
@@ -56,7 +56,11 @@ class Control {
   [[nodiscard]] Result<void> bring_up(Duration timeout, Resize::Restarts restarts,
                                       bool starts_companions = true);
   [[nodiscard]] Result<void> grow(Duration timeout, Resize::Restarts restarts);
-  [[nodiscard]] Result<void> shrink(Duration timeout);
+  [[nodiscard]] Result<void> shrink(Duration timeout, DataLoss loss);
+  // Returns the kinds of companions that run, and can take over the file without a new process.
+  [[nodiscard]] std::vector<CompanionKind> reloadable_kinds() const;
+  // Reloads or replaces the running companions that hold messages, unless they are current.
+  [[nodiscard]] Result<void> update_holding(Duration timeout, DataLoss loss) const;
   // Stops the processes with other settings at the same time.
   [[nodiscard]] Result<void> stop_outdated(DataLoss loss);
   // Applies the edits of `nodes`.

@@ -10,6 +10,7 @@
 #include "base/os/replace_file.hpp"
 #include "network/config/counted_nodes.hpp"
 #include "network/config/quantities.hpp"
+#include "operations/local_cluster/supervision/supervision.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -18,8 +19,11 @@ namespace fs = std::filesystem;
 
 constexpr std::string_view kNodePrefix = "node-";
 
-std::string process_line(pid_t pid) {
-  return fmt::format("# process {}\n", pid);
+std::string process_line(const fs::path& pid_file, pid_t pid) {
+  const auto process = read_pid_file(pid_file);
+  const auto supervision = read_supervision(pid_file);
+  const bool is_supervised = supervision && process && process->pid == pid;
+  return fmt::format("# process {}\n", is_supervised ? supervision->first_pid : pid);
 }
 
 std::string source_line(const fs::path& file) {
@@ -31,7 +35,7 @@ fs::path node_pid_file(const fs::path& data_dir, NodeId node) {
 }
 
 bool is_record_of(const fs::path& pid_file, pid_t pid) {
-  return read_all(record_file(pid_file)).starts_with(process_line(pid));
+  return read_all(record_file(pid_file)).starts_with(process_line(pid_file, pid));
 }
 
 bool is_record_for(const fs::path& pid_file, const fs::path& file) {
@@ -76,9 +80,8 @@ std::optional<config::Configuration> read_oldest_record(const fs::path& data_dir
 std::optional<fs::path> find_data_dir_in_use(const fs::path& file) {
   for (const auto& [process, pid_file] : find_spawned()) {
     if (!pid_file.filename().string().starts_with(kNodePrefix)) continue;
-    const bool is_of_file =
-        process.option("--config") == file.string() ||
-        read_all(record_file(pid_file)).starts_with(process_line(process.pid) + source_line(file));
+    const bool is_of_file = process.option("--config") == file.string() ||
+                            (is_record_of(pid_file, process.pid) && is_record_for(pid_file, file));
     if (is_of_file && !started_nodes(pid_file.parent_path()).empty()) return pid_file.parent_path();
   }
   return std::nullopt;
@@ -116,12 +119,19 @@ fs::path record_file(fs::path pid_file) {
   return pid_file.replace_extension(".settings");
 }
 
+std::optional<NodeId> node_of(const fs::path& pid_file) {
+  const std::string name = pid_file.stem();
+  if (!name.starts_with(kNodePrefix)) return std::nullopt;
+  const auto id = config::parse_decimal<std::uint32_t>(name.substr(kNodePrefix.size()));
+  return id ? std::optional(NodeId(*id)) : std::nullopt;
+}
+
 Result<void> write_record(const fs::path& pid_file, const config::Configuration& configuration,
                           pid_t pid) {
-  return os::replace_file(
-      record_file(pid_file),
-      process_line(pid) + source_line(configuration.file) + config::to_yaml(configuration),
-      {.sync = os::Sync::nothing});
+  return os::replace_file(record_file(pid_file),
+                          process_line(pid_file, pid) + source_line(configuration.file) +
+                              config::to_yaml(configuration),
+                          {.sync = os::Sync::nothing});
 }
 
 std::optional<config::Keys> changes_since_start(const fs::path& pid_file, pid_t pid,
@@ -135,10 +145,10 @@ std::optional<config::Keys> changes_since_start(const fs::path& pid_file, pid_t 
 std::vector<NodeId> started_nodes(const fs::path& data_dir) {
   std::vector<NodeId> nodes;
   for (const fs::path& file : find_pid_files(data_dir, kNodePrefix)) {
-    const auto id =
-        config::parse_decimal<std::uint32_t>(file.stem().string().substr(kNodePrefix.size()));
+    const auto node = node_of(file);
     const auto process = read_pid_file(file);
-    if (id && process && process->state() != ProcessState::stopped) nodes.emplace_back(*id);
+    const bool runs = process && process->state() != ProcessState::stopped;
+    if (node && (runs || has_supervisor(file))) nodes.push_back(*node);
   }
   return nodes;
 }

@@ -6,7 +6,8 @@
 //
 // `yaml` is a complete cluster.yaml (config::to_yaml), so a node or a client can read a record in
 // place of a file that says something else by now. A process of a release before 0.6.0 has no
-// record, and neither has one that was started on a full disk.
+// record, and neither has one that was started on a full disk. `pid` stays that of the first
+// process when a supervisor restarts it.
 #pragma once
 
 #include <sys/types.h>
@@ -25,6 +26,9 @@ namespace paxledger::local_cluster {
 
 [[nodiscard]] std::filesystem::path record_file(std::filesystem::path pid_file);
 
+// Returns the node whose pid file this is, if it is that of a node.
+[[nodiscard]] std::optional<NodeId> node_of(const std::filesystem::path& pid_file);
+
 // `pid` is 0 before the process exists. Errors: io.
 [[nodiscard]] Result<void> write_record(const std::filesystem::path& pid_file,
                                         const config::Configuration& configuration, pid_t pid);
@@ -34,7 +38,8 @@ namespace paxledger::local_cluster {
 [[nodiscard]] std::optional<config::Keys> changes_since_start(
     const std::filesystem::path& pid_file, pid_t pid, const config::Configuration& configuration);
 
-// Returns the nodes that have a process with a pid file, whether a file names them or not.
+// Returns the nodes that have a pid file and a process or a supervisor, whether a file names them
+// or not.
 [[nodiscard]] std::vector<NodeId> started_nodes(const std::filesystem::path& data_dir);
 
 // Returns the configuration of the node that has run longest, in the data folder of `file` or in an

@@ -13,7 +13,8 @@
 #include "disk/storage/directory.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "network/net/sockets/local_guard.hpp"
-#include "operations/local_cluster/companions/supervisor.hpp"
+#include "operations/local_cluster/companions/companions.hpp"
+#include "operations/local_cluster/companions/zeromq_journal.hpp"
 #include "operations/local_cluster/edits/records.hpp"
 #include "operations/local_cluster/process.hpp"
 #include "operations/local_cluster/start_plan.hpp"
@@ -74,6 +75,9 @@ std::vector<std::string> remarks_on(const Configuration& file,
     remarks.emplace_back(
         "`mirror.since` counts only for the first copy. To begin elsewhere, start a mirror in an "
         "empty folder");
+  }
+  if (std::string advice = journal_left_behind(*earlier, file); !advice.empty()) {
+    remarks.push_back(std::move(advice));
   }
   if (changed.contains("nodes_version") && !file.has_keys()) {
     remarks.emplace_back("`nodes_version` counts only in a secured cluster; remove it");

@@ -3,16 +3,24 @@
 #include "base/try.hpp"
 
 namespace paxledger::local_cluster {
-namespace {
 
-std::filesystem::path fault_file(const Context& context) {
-  return context.configuration().data_dir / "faults.json";
+std::filesystem::path fault_file(const config::Configuration& configuration) {
+  return configuration.data_dir / "faults.json";
 }
 
-}  // namespace
+std::vector<std::string> fault_flags(const config::Configuration& configuration, NodeId node,
+                                     const FaultRecord& record) {
+  std::vector<std::string> flags;
+  for (const LinkFaultSetting& fault : record.links) {
+    if (fault.from != node || fault.is_clear() || !configuration.fault_injection) continue;
+    if (configuration.find(fault.to) == nullptr) continue;
+    flags.insert(flags.end(), {"--fault", fault.admin_argument()});
+  }
+  return flags;
+}
 
 Result<FaultRecord> read_faults(const Context& context) {
-  return read_fault_record(fault_file(context));
+  return read_fault_record(fault_file(context.configuration()));
 }
 
 Result<void> change_faults(const Context& context,
@@ -20,11 +28,11 @@ Result<void> change_faults(const Context& context,
   ASSIGN_OR_RETURN(locked, context.lock("faults.lock", true));
   ASSIGN_OR_RETURN(record, read_faults(context));
   change(record);
-  return write_fault_record(fault_file(context), record);
+  return write_fault_record(fault_file(context.configuration()), record);
 }
 
 Result<void> clear_faults(const Context& context) {
-  return write_fault_record(fault_file(context), {});
+  return write_fault_record(fault_file(context.configuration()), {});
 }
 
 }  // namespace paxledger::local_cluster

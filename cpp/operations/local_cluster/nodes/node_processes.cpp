@@ -15,6 +15,9 @@
 #include "base/try.hpp"
 #include "disk/storage/directory.hpp"
 #include "operations/local_cluster/edits/records.hpp"
+#include "operations/local_cluster/logs.hpp"
+#include "operations/local_cluster/nodes/fault_file.hpp"
+#include "operations/local_cluster/supervision/supervision.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -65,9 +68,13 @@ std::vector<ProcessStatus> NodeProcesses::all() const {
 }
 
 bool NodeProcesses::is_running() const {
-  return std::ranges::any_of(all(), [](const ProcessStatus& each) {
-    return each.state != ProcessState::stopped && !each.stopping;
+  return std::ranges::any_of(all(), [this](const ProcessStatus& each) {
+    return each.state == ProcessState::stopped ? is_supervised(each.node) : !each.stopping;
   });
+}
+
+bool NodeProcesses::is_supervised(NodeId node) const {
+  return has_supervisor(node_pid_file(configuration(), node));
 }
 
 ProcessState NodeProcesses::state_of(NodeId node) const {
@@ -142,17 +149,13 @@ Result<void> NodeProcesses::launch(const StartPlan::Step& step, const FaultRecor
                             options.dies_with_this_process,
                             node_pid_file(configuration(), node)};
   if (step.founds) arguments.flags.emplace_back("--initialise");
-  for (const LinkFaultSetting& fault : record.links) {
-    if (fault.from != node || fault.is_clear() || !configuration().fault_injection) continue;
-    if (configuration().find(fault.to) == nullptr) continue;
-    arguments.flags.insert(arguments.flags.end(), {"--fault", fault.admin_argument()});
-  }
-  const auto log_begin = rotate_log(node_log_file(configuration(), node));
-  ASSIGN_OR_RETURN(pid, spawn(arguments, node_log_file(configuration(), node)));
-  const Process process = Process::find(pid);
-  children_.started.push_back({node, process, log_begin});
-  const auto written = write_pid_file(node_pid_file(configuration(), node), process);
-  if (!written) context_.tell("warning: " + written.error().message);
+  std::ranges::copy(fault_flags(configuration(), node, record),
+                    std::back_inserter(arguments.flags));
+  ASSIGN_OR_RETURN(launched, launch_process(arguments, configuration(),
+                                            std::bind_front(&Context::tell, &context_)));
+  const pid_t pid = launched.process.pid;
+  children_.started.push_back({node, launched.process, launched.log_begin});
+  if (!launched.recorded) context_.tell("warning: " + launched.recorded.error().message);
   // A restore that fails leaves no files behind.
   if (!configuration().is_incomplete())
     (void)write_record(node_pid_file(configuration(), node), configuration(), pid);
@@ -167,13 +170,21 @@ std::vector<std::string> NodeProcesses::take_ended() {
   std::vector<std::string> ended;
   std::erase_if(children_.started, [&](const Children::Started& each) {
     if (each.process.state() != ProcessState::stopped) return false;
-    const auto how = each.process.reap();
+    const auto how = take_end(each.process, node_pid_file(configuration(), each.node));
     ended.push_back(
         fmt::format("{} ended{}. {}", names({each.node}), how ? " with " + *how : "",
                     quote_log(node_log_file(configuration(), each.node), each.log_begin)));
     return true;
   });
   return ended;
+}
+
+void NodeProcesses::forget_ended() {
+  std::erase_if(children_.started, [](const Children::Started& each) {
+    if (each.process.state() != ProcessState::stopped) return false;
+    (void)each.process.reap();
+    return true;
+  });
 }
 
 std::vector<std::string> NodeProcesses::unrecorded() const {
@@ -189,14 +200,22 @@ std::vector<std::string> NodeProcesses::unrecorded() const {
 
 // --- Stopping ------------------------------------------------------------------------------------
 
+Result<bool> NodeProcesses::dismiss_supervisor_of(NodeId node) const {
+  if (is_supervised(node)) RETURN_IF_ERROR(check_identity(node));
+  return dismiss_supervisor(node_pid_file(configuration(), node));
+}
+
 Result<void> NodeProcesses::signal(NodeId node, int number) {
+  const bool ends_it = number == SIGTERM || number == SIGKILL;
+  ASSIGN_OR_RETURN(was_supervised, ends_it ? dismiss_supervisor_of(node) : Result<bool>(false));
   auto process = find_process(node);
   if (!process) {
+    if (was_supervised) return {};  // It has crashed, and now stays down.
     RETURN_IF_ERROR(check_not_foreign({node}));
     return Error{ErrorCode::bad_request, names({node}) + " is not running"};
   }
   RETURN_IF_ERROR(check_identity(node));
-  if (number == SIGTERM || number == SIGKILL) {
+  if (ends_it) {
     process->stopping = true;
     // A full disk must not prevent a stop.
     if (!write_pid_file(node_pid_file(configuration(), node), *process))
@@ -222,7 +241,7 @@ Result<void> NodeProcesses::end(const std::set<NodeId>& nodes, bool kill) {
     for (const NodeId node : left) {
       auto sent = signal(node, number);
       // A node may end by itself at any moment.
-      if (!sent && status(node).pid != 0) return sent;
+      if (!sent && (status(node).pid != 0 || is_supervised(node))) return sent;
       (void)signal(node, SIGCONT);  // a paused process does not handle SIGTERM
     }
     const auto timeout = number == SIGTERM ? kTermTimeout : kKillTimeout;
@@ -231,7 +250,7 @@ Result<void> NodeProcesses::end(const std::set<NodeId>& nodes, bool kill) {
     if (number == SIGTERM) context_.tell(names(left) + " did not stop within 10 s; killing");
   }
   if (!left.empty()) return Error{ErrorCode::io, names(left) + " did not end when killed"};
-  (void)take_ended();
+  forget_ended();
   for (const NodeId node : nodes) {
     std::error_code ignored;
     std::filesystem::remove(node_pid_file(configuration(), node), ignored);

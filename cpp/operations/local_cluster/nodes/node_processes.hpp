@@ -39,9 +39,11 @@ class NodeProcesses {
   // A foreign node counts as stopped in the next three, and as running in state_of().
   [[nodiscard]] ProcessStatus status(NodeId node) const;
   [[nodiscard]] std::vector<ProcessStatus> all() const;
-  // Whether a process of a node runs, and was not told to end.
+  // Whether a process of a node runs and was not told to end, or is about to be restarted.
   [[nodiscard]] bool is_running() const;
   [[nodiscard]] ProcessState state_of(NodeId node) const;
+  // Whether a supervisor would start the node again after a crash, or is about to.
+  [[nodiscard]] bool is_supervised(NodeId node) const;
   // Whether other programs can find the process of this node.
   [[nodiscard]] bool is_recorded(NodeId node) const { return find_recorded(node).has_value(); }
   // Whether a node runs that dies with this process.
@@ -59,11 +61,14 @@ class NodeProcesses {
   // Starts the process with the faults of its links, and does not wait for it.
   [[nodiscard]] Result<void> launch(const StartPlan::Step& step, const FaultRecord& record);
   // Returns a text for each launched process that has ended since the last call: how it ended, and
-  // what it wrote last.
+  // what it wrote last. Their start has failed, so they stay down.
   std::vector<std::string> take_ended();
+  // Makes take_ended() pass over those that have ended until now.
+  void forget_ended();
   // Returns a text for each launched process that other programs cannot find.
   [[nodiscard]] std::vector<std::string> unrecorded() const;
 
+  // SIGTERM and SIGKILL go to a node only after its supervisor has ended.
   [[nodiscard]] Result<void> signal(NodeId node, int number);
   // Sends SIGTERM, and SIGKILL after 10 s, or at once with `kill`. Stopped nodes are no error.
   [[nodiscard]] Result<void> end(const std::set<NodeId>& nodes, bool kill);
@@ -71,6 +76,8 @@ class NodeProcesses {
   [[nodiscard]] Result<void> finish_stop(NodeId node);
 
  private:
+  // Returns whether the node had one.
+  [[nodiscard]] Result<bool> dismiss_supervisor_of(NodeId node) const;
   // The process of a node, unless it has ended.
   [[nodiscard]] std::optional<Process> find_process(NodeId node) const;
   // The same, by what other programs can see too.

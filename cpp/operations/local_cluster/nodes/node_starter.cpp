@@ -98,7 +98,7 @@ Result<void> NodeStarter::start_all(const std::vector<NodeId>& nodes, Need need,
     context_.tell(
         fmt::format("{} is already {} (process {})", names({node}), to_string(now.state), now.pid));
   }
-  (void)processes_.take_ended();
+  processes_.forget_ended();
   RETURN_IF_ERROR(config::check_not_served_from_elsewhere(configuration()));
   ASSIGN_OR_RETURN(planned, plan(startable));
   if (!planned.lost.empty()) problems.push_back(planned.problem(configuration()));

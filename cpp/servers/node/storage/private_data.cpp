@@ -20,10 +20,11 @@ constexpr std::array kEntriesWithValues{"node-[0-9]",      "node-[0-9]*[0-9]", "
                                         "etcd-[0-9]*.log", "mirror.log",       "zeromq.log"};
 // All entries that our programs make there. A name that is missing here only leaves the mode of
 // data_dir itself as it is.
-constexpr std::array kOwnEntries{"node-[0-9]*",   "etcd-[0-9]*",     "etcd.*",      "mirror.*",
-                                 "zeromq.*",      "faults.*",        "old-*",       "control.lock",
-                                 "client.trust*", "http.token",      "joining.key", "local.yaml*",
-                                 "nodes.yaml*",   "addresses.yaml*", "roster*"};
+constexpr std::array kOwnEntries{
+    "node-[0-9]*",   "etcd-[0-9]*",     "etcd.*",      "mirror.*",
+    "zeromq.*",      "faults.*",        "old-*",       "control.lock",
+    "client.trust*", "http.token",      "joining.key", "local.yaml*",
+    "nodes.yaml*",   "addresses.yaml*", "roster*",     "zeromq-journal"};
 
 bool has_name_in(const std::filesystem::path& entry, std::span<const char* const> patterns) {
   return std::ranges::any_of(patterns, [name = entry.filename()](const char* pattern) {

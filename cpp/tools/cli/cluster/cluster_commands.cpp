@@ -102,17 +102,6 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
                            fronts, wrote ? what_to_try(options) : ""));
 }
 
-// Prints the result of a command that has ended the ZeroMQ front. After a loss, that is a failure.
-ExitCode print_with_losses(const CommonOptions& options, const local_cluster::LocalCluster& cluster,
-                           Json json, const std::string& text) {
-  const health::Losses& losses = cluster.losses();
-  if (!losses.is_failure()) return print(options, json, text);
-  json["lost_messages"] = losses.messages;
-  if (losses.is_uncounted) json["losses_uncounted"] = true;
-  print(options, json, text);
-  return ExitCode::other;
-}
-
 local_cluster::DataLoss data_loss(bool is_accepted) {
   return is_accepted ? local_cluster::DataLoss::accept : local_cluster::DataLoss::refuse;
 }
@@ -120,35 +109,35 @@ local_cluster::DataLoss data_loss(bool is_accepted) {
 Result<ExitCode> down(const CommonOptions& options, bool accepts_loss) {
   ASSIGN_OR_RETURN(cluster, cluster_to_stop(options));
   ASSIGN_OR_RETURN(stopped, cluster->down(data_loss(accepts_loss)));
-  return print_with_losses(options, *cluster, {{"stopped", stopped}},
-                           fmt::format("stopped {} node{}", stopped, stopped == 1 ? "" : "s"));
+  return print(options, {{"stopped", stopped}},
+               fmt::format("stopped {} node{}", stopped, stopped == 1 ? "" : "s"));
 }
 
 struct RestartArguments {
   Duration wait = std::chrono::seconds(60);
   bool is_only_zeromq = false;
   bool accepts_loss = false;
+  bool is_forced = false;
 };
 
 Result<ExitCode> restart(const CommonOptions& options, const RestartArguments& arguments) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
-  const local_cluster::DataLoss loss = data_loss(arguments.accepts_loss);
+  const local_cluster::RestartOptions how{data_loss(arguments.accepts_loss), arguments.is_forced};
   for (const auto& warning : cluster->configuration().warnings) {
     std::cerr << "warning: " << warning.text << "\n";
   }
   RETURN_IF_ERROR(check_upgraded(cluster->configuration()));
   if (arguments.is_only_zeromq) {
     RETURN_IF_ERROR(
-        cluster->restart_companion(local_cluster::zeromq_front_kind(), arguments.wait, loss));
-    return print_with_losses(options, *cluster, {{"restarted", 0}},
-                             "restarted no node" + entry_lines(cluster->configuration()));
+        cluster->restart_companion(local_cluster::zeromq_front_kind(), arguments.wait, how));
+    return print(options, {{"restarted", 0}},
+                 "restarted no node" + entry_lines(cluster->configuration()));
   }
-  RETURN_IF_ERROR(cluster->restart_all(arguments.wait, loss));
+  RETURN_IF_ERROR(cluster->restart_all(arguments.wait, how));
   const std::size_t nodes = cluster->processes().size();
   const std::string fronts = report_front_access(cluster->configuration());
-  return print_with_losses(
-      options, *cluster, {{"restarted", nodes}},
-      fmt::format("restarted {} node{}{}", nodes, nodes == 1 ? "" : "s", fronts));
+  return print(options, {{"restarted", nodes}},
+               fmt::format("restarted {} node{}{}", nodes, nodes == 1 ? "" : "s", fronts));
 }
 
 Result<ExitCode> queue(const CommonOptions& options, Connection& connection,
@@ -219,7 +208,7 @@ void add_cluster_commands(CommandLine& line) {
       line.add("down", "Stop the nodes of cluster.yaml; the data stays", down, accepts_loss);
   stopping.option(
       "--accept-data-loss", *accepts_loss,
-      "Also end nodes whose files were deleted, and a ZeroMQ front that holds messages");
+      "Also end nodes whose files were deleted, and a ZeroMQ front with the only copy of messages");
   stopping.example("Stop the cluster of this folder", "paxledger down");
   stopping.synonyms = {"stop"};
 
@@ -229,10 +218,11 @@ void add_cluster_commands(CommandLine& line) {
   restarting.flag("--rolling", "One after another, which is the default");
   restarting.option("--wait", how->wait, "How long to wait for each node");
   restarting.option("--only-zeromq", how->is_only_zeromq,
-                    "Replace only the ZeroMQ front, as after an edit of its entries");
-  restarting.option(
-      "--accept-data-loss", how->accepts_loss,
-      "End the ZeroMQ front even if it holds messages that the cluster does not take");
+                    "Only reload the ZeroMQ front, as after an edit of its entries");
+  restarting.option("--force", how->is_forced,
+                    "Give the ZeroMQ front a new process, even if a reload would do");
+  restarting.option("--accept-data-loss", how->accepts_loss,
+                    "End the ZeroMQ front even if it has the only copy of messages");
   restarting.example("Apply a change of cluster.yaml", "paxledger restart");
   refuse_log_level(restarting);
 

@@ -131,7 +131,9 @@ Result<ExitCode> fault_list(const CommonOptions& options) {
   }
   const auto front =
       local_cluster::read_pid_file(local_cluster::zeromq_pid_file(cluster->configuration()));
-  if (front && front->state() != local_cluster::ProcessState::running) {
+  // A front without entries ends by itself.
+  const bool has_entries = !config::zeromq_entries_here(cluster->configuration()).empty();
+  if (front && has_entries && front->state() != local_cluster::ProcessState::running) {
     json["zeromq"] = front->state() == local_cluster::ProcessState::paused ? "paused" : "killed";
     rows.push_back({"the ZeroMQ front", json["zeromq"].get<std::string>()});
   }

@@ -40,10 +40,10 @@ Result<void> start_front(LocalCluster& cluster) {
   return cluster.start_companion(zeromq_front_kind(), kFrontStartTimeout);
 }
 
-// Like the other faults, this may lose messages.
+// A fault always ends the process, whatever it holds.
 Result<void> restart_front(LocalCluster& cluster) {
   return cluster.restart_companion(zeromq_front_kind(), kFrontStartTimeout,
-                                   local_cluster::DataLoss::accept);
+                                   {.loss = local_cluster::DataLoss::accept, .is_forced = true});
 }
 
 // Acts on each node of a name.
@@ -54,16 +54,14 @@ Result<ExitCode> fault_nodes(const CommonOptions& options, const std::string& na
   if (known.names_front(name)) {
     RETURN_IF_ERROR(action.call_front(*cluster));
     const auto state = local_cluster::to_string(cluster->companion_state(zeromq_front_kind()));
-    const ExitCode printed =
-        print(options, {{"zeromq", state}}, fmt::format("the ZeroMQ front is {}", state));
-    return cluster->losses().is_failure() ? ExitCode::other : printed;
+    return print(options, {{"zeromq", state}}, fmt::format("the ZeroMQ front is {}", state));
   }
   ASSIGN_OR_RETURN(named, known.resolve({name}));
   RETURN_IF_ERROR(check_named_here(cluster->configuration(), named));
   std::set<NodeId> nodes(named.front().nodes.begin(), named.front().nodes.end());
   // If all nodes are stopped, the action reports that.
   const auto is_stopped = [&](NodeId node) {
-    return cluster->state_of(node) == ProcessState::stopped;
+    return cluster->state_of(node) == ProcessState::stopped && !cluster->is_supervised(node);
   };
   if (action.needs_process && !std::ranges::all_of(nodes, is_stopped))
     std::erase_if(nodes, is_stopped);

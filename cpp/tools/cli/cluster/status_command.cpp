@@ -15,6 +15,7 @@
 #include "operations/health/health.hpp"
 #include "operations/local_cluster/edits/survey.hpp"
 #include "operations/local_cluster/start_plan.hpp"
+#include "operations/local_cluster/supervision/restart_counts.hpp"
 #include "tools/cli/cluster/await_voters.hpp"
 #include "tools/cli/cluster/bus_status.hpp"
 #include "tools/cli/cluster/front_access.hpp"
@@ -254,6 +255,9 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   health::Health health = health::assess(nodes);
   ASSIGN_OR_RETURN(bus, read_bus(connection, arguments.bus, health));
   health::assess_bus(bus, health);
+  std::vector<health::Restarts> restarts;
+  if (connection.configuration) restarts = local_cluster::count_restarts(*connection.configuration);
+  health::assess_restarts(restarts, health);
   for (const auto& voter : health.unlisted) {
     json["nodes"].push_back({{"endpoint", ""},
                              {"node", voter.node},
@@ -265,6 +269,7 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   json.update(parse(health::to_json(health)));
   const std::vector<std::string> faults = injected_faults(connection, nodes);
   json["faults"] = faults;
+  json["restarts"] = parse(health::restarts_json(restarts));
   const std::string version = health.version_text.empty() ? "" : health.version_text + "\n";
   print(options, json,
         status_table(connection, nodes, health) + "\n" + bus_text(health) +

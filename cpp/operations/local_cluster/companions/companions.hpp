@@ -1,4 +1,4 @@
-// Starts, replaces and stops the companions of a cluster.yaml (companion.hpp).
+// Starts, reloads, replaces and stops the companions of a cluster.yaml (companion.hpp).
 //
 // The data folder has NAME.pid (operations/local_cluster/process.hpp), NAME.settings
 // (operations/local_cluster/edits/records.hpp) and NAME.log for each companion. While a restart
@@ -27,18 +27,18 @@ namespace paxledger::local_cluster {
 [[nodiscard]] std::vector<CompanionKind> stateless_kinds();
 
 // Precondition of all methods: no other command starts or stops companions.
-class Supervisor {
+class Companions {
  public:
-  explicit Supervisor(CompanionHost host, std::vector<CompanionKind> kinds = companion_kinds())
+  explicit Companions(CompanionHost host, std::vector<CompanionKind> kinds = companion_kinds())
       : host_(std::move(host)), kinds_(std::move(kinds)) {}
 
   // Starts those that do not run, and waits until they serve. Errors name every companion of the
   // first kind with a problem; later kinds are not started.
   [[nodiscard]] Result<void> start(Duration timeout) const;
-  // Replaces them one after the other, and stops those that the configuration no longer names. It
-  // ends at the first error, so that the others keep running.
-  [[nodiscard]] Result<void> restart(Duration timeout, DataLoss loss) const;
-  // Waits until each has stored what it holds. Errors: io, if one cannot.
+  // Reloads or replaces them one after the other, and stops those that the configuration no longer
+  // names. It ends at the first error, so that the others keep running.
+  [[nodiscard]] Result<void> restart(Duration timeout, const RestartOptions& options = {}) const;
+  // Waits until each has stored what would end with it. Errors: io, if one cannot.
   [[nodiscard]] Result<void> check_may_end() const;
   // Stops all, also those that the configuration no longer names. It does not call check_may_end().
   // Errors: io.
@@ -47,8 +47,12 @@ class Supervisor {
  private:
   using Files = std::vector<std::filesystem::path>;
 
-  [[nodiscard]] Result<void> restart(const CompanionKind& kind, Duration timeout) const;
-  // Runs a step that ends processes of this kind, and counts what they lose.
+  [[nodiscard]] Result<void> restart(const CompanionKind& kind, Duration timeout,
+                                     const RestartOptions& options) const;
+  // Returns false if the companion needs a new process.
+  [[nodiscard]] Result<bool> reload(const Companion& companion) const;
+  [[nodiscard]] Result<void> settle(const Companion& companion) const;
+  // Runs a step that ends processes of this kind, and tells of the messages that they leave.
   [[nodiscard]] Result<void> ending(const CompanionKind& kind,
                                     const std::function<Result<void>()>& step) const;
   [[nodiscard]] Result<void> keep_running(const Companion& companion) const;
@@ -64,13 +68,7 @@ class Supervisor {
 
 // Both results refer to `context`.
 [[nodiscard]] CompanionHost host_of(Context& context);
-[[nodiscard]] Supervisor supervise(Context& context,
-                                   std::vector<CompanionKind> kinds = companion_kinds());
-
-// Ends processes at the same time: SIGTERM, and SIGKILL after 10 s, or at once with `kill`.
-// Errors: io, which calls them `name`; those of `sleep`.
-[[nodiscard]] Result<void> signal_until_ended(std::vector<Process> left, std::string_view name,
-                                              bool kill,
-                                              const std::function<Result<void>()>& sleep);
+[[nodiscard]] Companions companions_of(Context& context,
+                                       std::vector<CompanionKind> kinds = companion_kinds());
 
 }  // namespace paxledger::local_cluster

@@ -1,4 +1,4 @@
-#include "operations/local_cluster/companions/supervisor.hpp"
+#include "operations/local_cluster/companions/companions.hpp"
 
 #include <gtest/gtest.h>
 
@@ -12,7 +12,7 @@ namespace paxledger::local_cluster {
 namespace {
 
 // The only kind of companion here is a script that sleeps.
-class SupervisorTest : public ScriptedClusterTest {
+class CompanionsTest : public ScriptedClusterTest {
  protected:
   static constexpr Duration kTimeout = std::chrono::seconds(10);
 
@@ -30,12 +30,12 @@ class SupervisorTest : public ScriptedClusterTest {
     };
   }
   void TearDown() override {
-    EXPECT_TRUE(supervisor().stop(true).ok());
+    EXPECT_TRUE(companions().stop(true).ok());
     for (std::size_t i = 0; i < started_.size(); ++i) EXPECT_FALSE(runs(i));
     ScriptedClusterTest::TearDown();
   }
 
-  Supervisor supervisor() {
+  Companions companions() {
     const auto sleep = [] {
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
       return Result<void>();
@@ -46,9 +46,8 @@ class SupervisorTest : public ScriptedClusterTest {
       return std::vector{companion_};
     };
     kind.holding = holding_;
-    const auto note_loss = [this](const health::Losses& losses) { lost_ += losses.messages; };
-    return Supervisor({configuration_, {}, false, [](const std::string&) {}, sleep, note_loss},
-                      {kind});
+    const auto ignore = [](const std::string&) {};
+    return Companions({configuration_, {}, false, ignore, sleep, ignore}, {kind});
   }
   [[nodiscard]] bool runs(std::size_t start) const {
     return started_.at(start).state() != ProcessState::stopped;
@@ -57,76 +56,81 @@ class SupervisorTest : public ScriptedClusterTest {
   config::Configuration configuration_;
   Companion companion_;
   std::optional<CompanionKind::Holding> holding_;
-  std::uint64_t lost_ = 0;
   Result<std::string> outcome_ = std::string();
   std::vector<Process> started_;
   bool ran_beside_ = false;  // whether the previous process still ran at the last start
 };
 
-TEST_F(SupervisorTest, AStartLeavesARunningCompanionAlone) {
-  ASSERT_TRUE(supervisor().start(kTimeout).ok());
-  ASSERT_TRUE(supervisor().start(kTimeout).ok());
+TEST_F(CompanionsTest, AStartLeavesARunningCompanionAlone) {
+  ASSERT_TRUE(companions().start(kTimeout).ok());
+  ASSERT_TRUE(companions().start(kTimeout).ok());
   EXPECT_EQ(started_.size(), 1u);
 }
 
-TEST_F(SupervisorTest, ARestartEndsACompanionThatHoldsMessagesOnlyIfTheLossIsAccepted) {
-  holding_ = CompanionKind::Holding{.check_may_end =
-                                        [](const CompanionHost&) {
-                                          return Error{ErrorCode::io, "it holds 7"};
-                                        },
-                                    .count_losses =
-                                        [](const config::Configuration&) {
-                                          return [](const std::vector<pid_t>& ended) {
-                                            return health::Losses{7 * ended.size()};
-                                          };
-                                        }};
-  ASSERT_TRUE(supervisor().start(kTimeout).ok());
-  EXPECT_FALSE(supervisor().restart(kTimeout, DataLoss::refuse).ok());
+TEST_F(CompanionsTest, ARestartEndsTheOnlyCopyOfMessagesOnlyIfTheLossIsAccepted) {
+  holding_.emplace();
+  holding_->check_may_end = [](const CompanionHost&) { return Error{ErrorCode::io, "it holds 7"}; };
+  holding_->end_with = [](const CompanionHost&, const auto& step) { return step(); };
+  ASSERT_TRUE(companions().start(kTimeout).ok());
+  EXPECT_FALSE(companions().restart(kTimeout).ok());
   EXPECT_TRUE(runs(0));
-  EXPECT_EQ(lost_, 0u);
-  ASSERT_TRUE(supervisor().restart(kTimeout, DataLoss::accept).ok());
+  ASSERT_TRUE(companions().restart(kTimeout, {.loss = DataLoss::accept}).ok());
   EXPECT_FALSE(runs(0));
-  EXPECT_EQ(lost_, 7u);
 }
 
-TEST_F(SupervisorTest, ARestartOverlapsOnlyIfTheCompanionAsksForIt) {
-  ASSERT_TRUE(supervisor().start(kTimeout).ok());
+TEST_F(CompanionsTest, ARestartKeepsAProcessThatReloadsUnlessItIsForced) {
+  Result<bool> reloaded = true;
+  companion_.reload = [&reloaded](const Process&) { return reloaded; };
+  ASSERT_TRUE(companions().start(kTimeout).ok());
+  ASSERT_TRUE(companions().restart(kTimeout).ok());
+  reloaded = Error{ErrorCode::configuration, "refused"};
+  EXPECT_FALSE(companions().restart(kTimeout).ok());
+  EXPECT_TRUE(runs(0));
+  ASSERT_TRUE(companions().restart(kTimeout, {.is_forced = true}).ok());
+  EXPECT_TRUE(!runs(0) && runs(1));
+  reloaded = false;
+  ASSERT_TRUE(companions().restart(kTimeout).ok());
+  EXPECT_TRUE(!runs(1) && runs(2));
+}
+
+TEST_F(CompanionsTest, ARestartOverlapsOnlyIfTheCompanionAsksForIt) {
+  ASSERT_TRUE(companions().start(kTimeout).ok());
   for (const bool overlaps : {false, true}) {
     companion_.overlaps = overlaps;
-    ASSERT_TRUE(supervisor().restart(kTimeout, DataLoss::refuse).ok());
+    ASSERT_TRUE(companions().restart(kTimeout).ok());
     EXPECT_EQ(ran_beside_, overlaps);
     EXPECT_FALSE(runs(started_.size() - 2));
     EXPECT_TRUE(runs(started_.size() - 1));
   }
 }
 
-TEST_F(SupervisorTest, TheOldProcessStaysIfTheNewOneDoesNotServe) {
+TEST_F(CompanionsTest, TheOldProcessStaysIfTheNewOneDoesNotServe) {
   companion_.overlaps = true;
-  ASSERT_TRUE(supervisor().start(kTimeout).ok());
+  ASSERT_TRUE(companions().start(kTimeout).ok());
   outcome_ = Error{ErrorCode::timeout, "does not listen"};
-  const auto failed = supervisor().restart(kTimeout, DataLoss::refuse);
+  const auto failed = companions().restart(kTimeout);
   ASSERT_FALSE(failed.ok());
   EXPECT_TRUE(failed.error().message.starts_with("the sleeper does not listen. Its log"));
   EXPECT_TRUE(runs(0) && !runs(1));
-  EXPECT_TRUE(supervisor().start(kTimeout).ok());
+  EXPECT_TRUE(companions().start(kTimeout).ok());
   EXPECT_EQ(started_.size(), 2u);
 }
 
-TEST_F(SupervisorTest, TheNextStartFinishesAnInterruptedOverlap) {
+TEST_F(CompanionsTest, TheNextStartFinishesAnInterruptedOverlap) {
   companion_.overlaps = true;
-  ASSERT_TRUE(supervisor().start(kTimeout).ok());
+  ASSERT_TRUE(companions().start(kTimeout).ok());
   outcome_ = Error{ErrorCode::shutting_down, "interrupted"};
-  ASSERT_FALSE(supervisor().restart(kTimeout, DataLoss::refuse).ok());
+  ASSERT_FALSE(companions().restart(kTimeout).ok());
   EXPECT_TRUE(runs(0) && runs(1));
   outcome_ = std::string();
-  ASSERT_TRUE(supervisor().start(kTimeout).ok());
+  ASSERT_TRUE(companions().start(kTimeout).ok());
   EXPECT_TRUE(!runs(0) && !runs(1) && runs(2));
 }
 
-TEST_F(SupervisorTest, ARestartStopsWhatIsNoLongerDescribed) {
-  ASSERT_TRUE(supervisor().start(kTimeout).ok());
+TEST_F(CompanionsTest, ARestartStopsWhatIsNoLongerDescribed) {
+  ASSERT_TRUE(companions().start(kTimeout).ok());
   companion_.name = "test.2";
-  ASSERT_TRUE(supervisor().restart(kTimeout, DataLoss::refuse).ok());
+  ASSERT_TRUE(companions().restart(kTimeout).ok());
   EXPECT_TRUE(!runs(0) && runs(1));
 }
 

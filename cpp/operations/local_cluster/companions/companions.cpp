@@ -1,13 +1,10 @@
-#include "operations/local_cluster/companions/supervisor.hpp"
+#include "operations/local_cluster/companions/companions.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <chrono>
 #include <csignal>
-#include <cstring>
 
 #include "base/try.hpp"
 #include "operations/local_cluster/companions/etcd_front.hpp"
@@ -15,6 +12,9 @@
 #include "operations/local_cluster/companions/running_companion.hpp"
 #include "operations/local_cluster/companions/zeromq_front.hpp"
 #include "operations/local_cluster/edits/records.hpp"
+#include "operations/local_cluster/ending.hpp"
+#include "operations/local_cluster/logs.hpp"
+#include "operations/local_cluster/supervision/supervision.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -64,11 +64,11 @@ CompanionHost host_of(Context& context) {
           .die_with_parent = context.options().dies_with_this_process,
           .tell = std::bind_front(&Context::tell, &context),
           .sleep = std::bind_front(&Context::sleep, &context),
-          .note_losses = std::bind_front(&Context::note_losses, &context)};
+          .note_unstored = std::bind_front(&Context::note_unstored, &context)};
 }
 
-Supervisor supervise(Context& context, std::vector<CompanionKind> kinds) {
-  return Supervisor(host_of(context), std::move(kinds));
+Companions companions_of(Context& context, std::vector<CompanionKind> kinds) {
+  return Companions(host_of(context), std::move(kinds));
 }
 
 Result<std::filesystem::path> CompanionHost::program(const std::string& name) const {
@@ -77,7 +77,7 @@ Result<std::filesystem::path> CompanionHost::program(const std::string& name) co
   return Error{ErrorCode::io, fmt::format("cannot find {} in {}", name, programs.string())};
 }
 
-Result<void> Supervisor::start(Duration timeout) const {
+Result<void> Companions::start(Duration timeout) const {
   for (const CompanionKind& kind : kinds_) {
     ASSIGN_OR_RETURN(companions, kind.describe(host_, timeout));
     std::vector<std::string> problems;
@@ -94,36 +94,57 @@ Result<void> Supervisor::start(Duration timeout) const {
   return {};
 }
 
-Result<void> Supervisor::restart(Duration timeout, DataLoss loss) const {
-  for (const CompanionKind& kind : kinds_) {
-    if (kind.holding && loss == DataLoss::refuse) {
-      RETURN_IF_ERROR(RunningCompanion(host_, kind).check_may_end());
-    }
-    RETURN_IF_ERROR(ending(kind, [&] { return restart(kind, timeout); }));
-  }
+Result<void> Companions::restart(Duration timeout, const RestartOptions& options) const {
+  for (const CompanionKind& kind : kinds_) RETURN_IF_ERROR(restart(kind, timeout, options));
   return {};
 }
 
-Result<void> Supervisor::restart(const CompanionKind& kind, Duration timeout) const {
+Result<void> Companions::restart(const CompanionKind& kind, Duration timeout,
+                                 const RestartOptions& options) const {
   ASSIGN_OR_RETURN(companions, kind.describe(host_, timeout));
   Files unnamed = find_pid_files(host_.configuration.data_dir, kind.prefix);
+  std::vector<const Companion*> replaced;
   for (const Companion& companion : companions) {
     std::erase(unnamed, file_of(companion, ".pid"));
     std::erase(unnamed, file_of(companion, ".old.pid"));
+    ASSIGN_OR_RETURN(is_reloaded, options.is_forced ? Result<bool>(false) : reload(companion));
+    if (!is_reloaded) replaced.push_back(&companion);
   }
-  RETURN_IF_ERROR(end(unnamed, kind.label, false));
-  for (const Companion& companion : companions) RETURN_IF_ERROR(replace(companion));
-  return {};
+  if (unnamed.empty() && replaced.empty()) return {};
+  if (kind.holding && options.loss == DataLoss::refuse) {
+    RETURN_IF_ERROR(RunningCompanion(host_, kind).check_may_end());
+  }
+  return ending(kind, [&]() -> Result<void> {
+    RETURN_IF_ERROR(end(unnamed, kind.label, false));
+    for (const Companion* companion : replaced) RETURN_IF_ERROR(replace(*companion));
+    return {};
+  });
 }
 
-Result<void> Supervisor::check_may_end() const {
+Result<bool> Companions::reload(const Companion& companion) const {
+  const auto process = find_lasting(file_of(companion, ".pid"));
+  if (!companion.reload || !process || find_lasting(file_of(companion, ".old.pid"))) return false;
+  ASSIGN_OR_RETURN(is_reloaded, companion.reload(*process));
+  if (is_reloaded) RETURN_IF_ERROR(settle(companion));
+  return is_reloaded;
+}
+
+Result<void> Companions::settle(const Companion& companion) const {
+  const auto pid_file = file_of(companion, ".pid");
+  const auto process = read_pid_file(pid_file);
+  if (!companion.settle || !process) return {};
+  ASSIGN_OR_RETURN(is_needed, companion.settle(*process));
+  return is_needed ? Result<void>() : end({pid_file}, companion.label, false);
+}
+
+Result<void> Companions::check_may_end() const {
   for (const CompanionKind& kind : kinds_) {
     if (kind.holding) RETURN_IF_ERROR(RunningCompanion(host_, kind).check_may_end());
   }
   return {};
 }
 
-Result<void> Supervisor::stop(bool kill) const {
+Result<void> Companions::stop(bool kill) const {
   Result<void> first_error;
   for (const CompanionKind& kind : kinds_) {
     const auto end_kind = [&] {
@@ -135,12 +156,13 @@ Result<void> Supervisor::stop(bool kill) const {
   return first_error;
 }
 
-Result<void> Supervisor::ending(const CompanionKind& kind,
+Result<void> Companions::ending(const CompanionKind& kind,
                                 const std::function<Result<void>()>& step) const {
-  return kind.holding ? RunningCompanion(host_, kind).count_losses_of(step) : step();
+  const bool has_run = !find_pid_files(host_.configuration.data_dir, kind.prefix).empty();
+  return kind.holding && has_run ? kind.holding->end_with(host_, step) : step();
 }
 
-Result<void> Supervisor::keep_running(const Companion& companion) const {
+Result<void> Companions::keep_running(const Companion& companion) const {
   const auto process = find_lasting(file_of(companion, ".pid"));
   // After an interrupted overlap, it is unknown whether the newer process serves.
   if (!process || find_lasting(file_of(companion, ".old.pid"))) return replace(companion);
@@ -149,7 +171,7 @@ Result<void> Supervisor::keep_running(const Companion& companion) const {
   return {};
 }
 
-Result<void> Supervisor::replace(const Companion& companion) const {
+Result<void> Companions::replace(const Companion& companion) const {
   const auto current = file_of(companion, ".pid");
   const auto old = file_of(companion, ".old.pid");
   if (companion.overlaps && find_lasting(current) && !find_lasting(old)) {
@@ -163,33 +185,33 @@ Result<void> Supervisor::replace(const Companion& companion) const {
     if (find_lasting(old) && !find_lasting(current)) (void)move_pid_file(old, current);
     return launched;
   }
-  const bool has_overlapped = find_lasting(old).has_value();
   RETURN_IF_ERROR(end({old}, companion.label, false));
-  if (has_overlapped && companion.after_overlap) companion.after_overlap();
-  return {};
+  return settle(companion);
 }
 
-Result<void> Supervisor::launch(const Companion& companion) const {
+Result<void> Companions::launch(const Companion& companion) const {
   if (companion.prepare) {
     ASSIGN_OR_RETURN(is_wanted, companion.prepare());
     if (!is_wanted) return {};
   }
   const auto pid_file = file_of(companion, ".pid");
-  const auto log = file_of(companion, ".log");
-  const auto log_begin = rotate_log(log);
-  ASSIGN_OR_RETURN(
-      pid, spawn({companion.program, companion.flags, host_.die_with_parent, pid_file}, log));
-  const Process process = Process::find(pid);
-  if (const auto written = write_pid_file(pid_file, process); !written) {
+  ASSIGN_OR_RETURN(launched, launch_process({companion.program, companion.flags,
+                                             host_.die_with_parent, pid_file},
+                                            host_.configuration, host_.tell));
+  const Process& process = launched.process;
+  const pid_t pid = process.pid;
+  if (!launched.recorded) {
     ::kill(pid, SIGKILL);  // No command could find it again.
-    return Error{ErrorCode::io,
-                 fmt::format("cannot start {}: {}", companion.label, written.error().message)};
+    return Error{ErrorCode::io, fmt::format("cannot start {}: {}", companion.label,
+                                            launched.recorded.error().message)};
   }
   (void)write_record(pid_file, host_.configuration, pid);
   const auto remark = companion.await(process);
   std::string failure;
   if (process.state() == ProcessState::stopped) {
-    failure = "ended with " + process.reap().value_or("an error");
+    const std::string how = take_end(process, pid_file).value_or("an error");
+    if (companion.may_finish && how == end_text(0)) return {};
+    failure = "ended with " + how;
   } else if (remark) {
     host_.tell(fmt::format("started {} (process {}){}{}", companion.label, pid,
                            remark->empty() ? "" : ", but ", *remark));
@@ -200,14 +222,16 @@ Result<void> Supervisor::launch(const Companion& companion) const {
     return remark.error();
   }
   (void)end({pid_file}, companion.label, true);
-  return Error{ErrorCode::io, fmt::format("{}{}{} {}. {}", companion.label,
-                                          companion.address.empty() ? "" : " at ",
-                                          companion.address, failure, quote_log(log, log_begin))};
+  return Error{
+      ErrorCode::io,
+      fmt::format("{}{}{} {}. {}", companion.label, companion.address.empty() ? "" : " at ",
+                  companion.address, failure, quote_log(log_file(pid_file), launched.log_begin))};
 }
 
-Result<void> Supervisor::end(const Files& pid_files, std::string_view label, bool kill) const {
+Result<void> Companions::end(const Files& pid_files, std::string_view label, bool kill) const {
   std::vector<Process> left;
   for (const auto& file : pid_files) {
+    RETURN_IF_ERROR(dismiss_supervisor(file));
     auto process = read_pid_file(file);
     if (!process) continue;
     process->stopping = true;  // so that a start does not count on it, if this wait is interrupted
@@ -223,41 +247,8 @@ Result<void> Supervisor::end(const Files& pid_files, std::string_view label, boo
   return {};
 }
 
-std::filesystem::path Supervisor::file_of(const Companion& companion, const char* suffix) const {
+std::filesystem::path Companions::file_of(const Companion& companion, const char* suffix) const {
   return host_.configuration.data_dir / (companion.name + suffix);
-}
-
-Result<void> signal_until_ended(std::vector<Process> left, std::string_view name, bool kill,
-                                const std::function<Result<void>()>& sleep) {
-  using std::chrono::steady_clock;
-  constexpr auto kGracePeriod = std::chrono::seconds(10);
-  const auto forget_ended = [&left] {
-    std::erase_if(left, [](const Process& process) {
-      if (process.state() != ProcessState::stopped) return false;
-      // Unless the pid is that of another process by now.
-      if (Process::find(process.pid).start_time == process.start_time) (void)process.reap();
-      return true;
-    });
-  };
-  forget_ended();
-  for (const int number : {kill ? SIGKILL : SIGTERM, SIGKILL}) {
-    for (const Process& process : left) {
-      if (::kill(process.pid, number) != 0 && errno != ESRCH) {
-        return Error{ErrorCode::io, fmt::format("cannot signal {} (process {}): {}", name,
-                                                process.pid, std::strerror(errno))};
-      }
-      ::kill(process.pid, SIGCONT);  // a paused process does not handle SIGTERM
-    }
-    const auto until = steady_clock::now() + kGracePeriod;
-    for (; !left.empty() && steady_clock::now() < until; forget_ended()) {
-      RETURN_IF_ERROR(sleep());
-    }
-  }
-  if (!left.empty()) {
-    return Error{ErrorCode::io,
-                 fmt::format("{} (process {}) did not end when killed", name, left.front().pid)};
-  }
-  return {};
 }
 
 }  // namespace paxledger::local_cluster
