@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import itertools
 import time
+from collections.abc import Callable
 
 import pytest
 import zmq
 
 import paxledger
+from cluster import Cluster
 from waiting import wait_until
 from zeromq_front import Bus, Front, RawPeer, numbered, receive, send_all
 
@@ -136,6 +138,22 @@ def test_for_zmtp_3_0_only_what_the_peer_has_read_counts_and_it_gets_no_ping(bus
     end(front, reader)
     # The file of the peer reads 8 KiB ahead, as the libraries do.
     assert 170 <= int(bus.subscribe(front).recv()) <= 200 - 12
+
+
+@pytest.mark.parametrize("prefix", [b"", b"rare"])
+def test_messages_that_may_come_again_never_fill_the_topic_and_still_do(
+    own_bus: Bus, make_cluster: Callable[..., Cluster], prefix: bytes
+) -> None:
+    cluster = make_cluster(1, settings="history: keep\nlimits: {message_bytes: 4MiB}\n").start()
+    front = own_bus.front({"subscriber": "archive"}, cluster=cluster).start()
+    reader = own_bus.connect(zmq.SUB, front.address, subscribe=prefix)
+    messages = [b"rare first", *numbered(60, size=100_000), b"rare last"]
+    wanted = [message for message in messages if message.startswith(prefix)]
+    send_all(own_bus.connect(zmq.PUSH, front.address), messages)
+    assert receive(reader, len(wanted)) == wanted
+    end(front, reader)
+    assert receive(own_bus.connect(zmq.SUB, front.address, subscribe=prefix), len(wanted)) == wanted
+    assert front.status()["entries"][0]["gaps"] == 0
 
 
 def hang_up_while_stalled(bus: Bus, front: Front) -> None:

@@ -1,5 +1,6 @@
 #include "core/engine/writes/finished_sweep.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -14,6 +15,19 @@ constexpr std::uint64_t kKeysPerList = 32;  // what its searches cost
 constexpr std::uint64_t kKeysPerDrop = 96;  // which also keeps the batch small
 constexpr Duration kPauseWhileAwaited = std::chrono::milliseconds(2);
 constexpr Duration kPauseOtherwise = std::chrono::milliseconds(100);
+
+// Only a topic that is to blame for the lack of room loses what its subscribers have received.
+kv::SubscriberMark sweep_mark_for(const kv::StateMachine& store, const kv::TopicKeys& topic) {
+  constexpr std::uint64_t kIndexBytesMin = std::uint64_t{64} << 10;
+  const kv::RunIndex& runs = store.runs();
+  const kv::RunIndex::Totals own = runs.totals_of(topic.prefix);
+  const std::uint64_t bytes = own.bytes + runs.totals_of(topic.parts_prefix()).bytes;
+  const std::uint64_t lists = runs.lists().size();
+  const bool fills_disk = bytes >= runs.totals().bytes / std::max<std::uint64_t>(lists, 8);
+  const std::uint64_t memory_share = store.memory_bytes() / std::max<std::uint64_t>(lists, 64);
+  const bool fills_memory = own.memory_bytes >= std::max(memory_share, kIndexBytesMin);
+  return fills_disk || fills_memory ? kv::SubscriberMark::received : kv::SubscriberMark::place;
+}
 
 }  // namespace
 
@@ -61,7 +75,8 @@ std::vector<SharedBytes> FinishedSweep::advance(const kv::StateMachine& store, I
     // Parts go with their messages. A topic gets its retention at the end of its conversion.
     if (list->name == topic.prefix && list->totals.count > 0 &&
         !kv::is_converting(tree, topic.prefix)) {
-      finished = kv::find_finished(tree, topic, {first_, kv::kNumberMax});
+      finished =
+          kv::find_finished(tree, topic, {first_, kv::kNumberMax}, sweep_mark_for(store, topic));
       work += finished.work + tree.totals(kv::KeyRange::of_prefix(topic.subscribers_prefix())).keys;
     }
     if (!finished.ranges.empty()) {

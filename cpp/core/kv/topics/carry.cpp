@@ -190,7 +190,9 @@ Fields DropFinished::fields() const {
 CommandResult DropFinished::run(WriteTransaction& writes) const {
   RunWriter topic(writes, topic_of(prefix));
   writes.begin_computed();
-  const FinishedMessages finished = find_finished(writes.tree(), topic.keys(), range());
+  // With the end of its range, the leader decides whether the received messages go too.
+  const FinishedMessages finished =
+      find_finished(writes.tree(), topic.keys(), range(), SubscriberMark::received);
   for (const NumberRange each : finished.ranges) topic.drop(each);
   writes.finish();
   return {};

@@ -19,25 +19,33 @@ std::vector<GroupPlace> groups_with_cursor(const Tree& tree, const TopicKeys& to
   return groups;
 }
 
+Revision received_in(std::string_view place) {
+  constexpr std::string_view kField = R"("received":")";
+  const std::size_t at = place.find(kField);
+  return Revision(at == std::string_view::npos ? 0 : decimal_in(place.substr(at + kField.size())));
+}
+
 // Returns nothing if there is no subscriber. One whose key has no place has acknowledged nothing.
-std::optional<Revision> lowest_place(const Tree& tree, const TopicKeys& topic) {
+std::optional<Revision> lowest_place(const Tree& tree, const TopicKeys& topic,
+                                     SubscriberMark mark) {
   constexpr std::string_view kStart = R"({"after":")";
   std::optional<Revision> lowest;
   std::size_t count = 0;
   for (auto cursor = tree.walk(KeyRange::of_prefix(topic.subscribers_prefix()));
        const auto entry = cursor.next();) {
     if (++count == kFinishingReadersMax || !entry->value.starts_with(kStart)) return Revision(0);
-    const Revision place(decimal_in(entry->value.substr(kStart.size())));
+    Revision place(decimal_in(entry->value.substr(kStart.size())));
+    if (mark == SubscriberMark::received) place = std::max(place, received_in(entry->value));
     lowest = std::min(place, lowest.value_or(place));
   }
   return lowest;
 }
 
 Revision finished_through(const Tree& tree, const TopicKeys& topic,
-                          const std::vector<GroupPlace>& groups) {
+                          const std::vector<GroupPlace>& groups, SubscriberMark mark) {
   const auto retention = Retention::of(tree, topic);
   if (!retention || !retention->is_default) return {};
-  const std::optional<Revision> place = lowest_place(tree, topic);
+  const std::optional<Revision> place = lowest_place(tree, topic, mark);
   if (groups.empty() && !place && !tree.find(topic.transient_key())) return {};
   return std::min(lowest_cursor(groups), place.value_or(kNumberMax));
 }
@@ -115,12 +123,13 @@ std::vector<NumberRange> GivenMessages::gaps() const {
 }
 
 Revision finished_through(const Tree& tree, const TopicKeys& topic) {
-  return finished_through(tree, topic, groups_with_cursor(tree, topic));
+  return finished_through(tree, topic, groups_with_cursor(tree, topic), SubscriberMark::place);
 }
 
-FinishedMessages find_finished(const Tree& tree, const TopicKeys& topic, NumberRange range) {
+FinishedMessages find_finished(const Tree& tree, const TopicKeys& topic, NumberRange range,
+                               SubscriberMark mark) {
   const std::vector<GroupPlace> groups = groups_with_cursor(tree, topic);
-  range.last = std::min(range.last, finished_through(tree, topic, groups));
+  range.last = std::min(range.last, finished_through(tree, topic, groups, mark));
   const GivenMessages given = GivenMessages::in(tree, topic, groups, range);
   FinishedMessages finished{given.gaps(), given.next, given.work + groups.size()};
   const RunList list(tree, topic.prefix);

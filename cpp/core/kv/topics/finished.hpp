@@ -4,6 +4,10 @@
 // with the default retention keeps all others. It keeps finished ones too, for late groups and
 // rewinds, until a pruning or the budget needs their room (DropFinished, in carry.hpp). Without any
 // reader nothing is finished, unless the topic has the key `transient`.
+//
+// The place of a ZeroMQ subscriber stays behind the messages that its socket has *received*, until
+// later ones follow. So those can fill a topic for good, and the budget may have them dropped too.
+// The subscriber then reads them from the history.
 #pragma once
 
 #include <optional>
@@ -13,6 +17,9 @@
 #include "core/kv/topics/reading.hpp"
 
 namespace paxledger::kv {
+
+// Up to where a named subscriber counts as having finished the messages.
+enum class SubscriberMark : std::uint8_t { place, received };
 
 // Returns kNumberMax if no group has a cursor.
 [[nodiscard]] Revision lowest_cursor(const std::vector<GroupPlace>& groups);
@@ -52,6 +59,7 @@ struct FinishedMessages {
 };
 // Finds the finished messages at the start of the range, in a bounded step.
 [[nodiscard]] FinishedMessages find_finished(const Tree& tree, const TopicKeys& topic,
-                                             NumberRange range);
+                                             NumberRange range,
+                                             SubscriberMark mark = SubscriberMark::place);
 
 }  // namespace paxledger::kv

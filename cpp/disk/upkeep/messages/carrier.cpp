@@ -65,7 +65,8 @@ std::optional<Cleanup> next_drop(const kv::Tree& tree, Remaining& remaining) {
       remaining.pop_front();
     }
     if (finished.ranges.empty()) continue;
-    return Cleanup{kv::DropFinished::command_for(topic, list.numbers), list.name,
+    const kv::NumberRange range{list.numbers.first, finished.ranges.back().last};
+    return Cleanup{kv::DropFinished::command_for(topic, range), list.name,
                    *kv::RunList(tree, list.name).first_in(finished.ranges.front())};
   }
   return std::nullopt;

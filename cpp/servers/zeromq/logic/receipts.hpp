@@ -41,7 +41,6 @@ class Receipts {
   void note_bytes(std::uint64_t bytes);
   // The peer has read all but the last `unread` bytes. Up to `buffered` more may not be queued yet.
   void on_bytes_read(std::uint64_t unread, std::uint64_t buffered);
-  void confirm_all() { received_ = confirmed_ = sent_; }
 
   // The program has finished one more message. A socket that says so before its first message has
   // reconnected, and also acknowledges its old queue. So nothing that it says counts.
