@@ -55,7 +55,7 @@ void Sealer::seal(std::string_view frames, std::size_t offset, std::size_t count
 void Sealer::begin_box(std::uint8_t flags, std::string_view body, bool is_cut, std::string& out) {
   const ShortNonce nonce = short_nonce_of(++nonce_);
   const char box_flags = box_flags_of(flags);
-  cipher_.begin_box(nonce);
+  cipher_.begin_box(nonce, 1 + body.size());
   zmtp::append_frame_header(out, 0, kBoxOverheadBytes + body.size());
 
   const std::size_t box_at = out.size();
@@ -139,7 +139,7 @@ bool Opener::begin_box() {
   box.copy(tag_.data(), tag_.size(), kBoxTagAt);
 
   char flags = 0;
-  cipher_.begin_box(short_nonce_of(nonce));
+  cipher_.begin_box(short_nonce_of(nonce), 1 + body_left_);
   cipher_.authenticate(box.substr(kBoxFlagsAt));
   cipher_.apply(box.substr(kBoxFlagsAt), &flags);
   plain_header_.clear();

@@ -49,10 +49,10 @@ Cipher::Cipher(const Key& shared_key, std::string_view nonce_prefix) {
 }
 
 // The first 32 bytes of the key stream are the key of the tag.
-void Cipher::begin_box(const ShortNonce& nonce) {
+void Cipher::begin_box(const ShortNonce& nonce, std::uint64_t plain_bytes) {
   nonce_ = nonce;
   next_block_ = 0;
-  refill();
+  refill(crypto_onetimeauth_poly1305_KEYBYTES + std::min<std::uint64_t>(plain_bytes, kStreamBytes));
   crypto_onetimeauth_poly1305_init(as_poly1305(authenticator_), unsigned_bytes(stream_.data()));
   used_ = crypto_onetimeauth_poly1305_KEYBYTES;
 }
@@ -60,11 +60,11 @@ void Cipher::begin_box(const ShortNonce& nonce) {
 void Cipher::apply(std::string_view bytes, char* out) {
   while (!bytes.empty()) {
     std::size_t count = bytes.size() - bytes.size() % kStreamBytes;
-    if (used_ == kStreamBytes && count > 0) {
+    if (used_ == filled_ && count > 0) {
       apply_blocks(bytes.substr(0, count), out);
     } else {
-      if (used_ == kStreamBytes) refill();
-      count = std::min(bytes.size(), kStreamBytes - used_);
+      if (used_ == filled_) refill(bytes.size());
+      count = std::min(bytes.size(), filled_ - used_);
       combine_with_stream(bytes.data(), stream_.data() + used_, count, out);
       used_ += count;
     }
@@ -79,9 +79,11 @@ void Cipher::apply_blocks(std::string_view bytes, char* out) {
   next_block_ += bytes.size() / kSalsaBlockBytes;
 }
 
-void Cipher::refill() {
+void Cipher::refill(std::size_t wanted_bytes) {
   static constexpr std::array<char, kStreamBytes> kZeros{};
-  apply_blocks({kZeros.data(), kZeros.size()}, stream_.data());
+  const std::size_t blocks = (wanted_bytes + kSalsaBlockBytes - 1) / kSalsaBlockBytes;
+  filled_ = std::min(kStreamBytes, blocks * kSalsaBlockBytes);
+  apply_blocks({kZeros.data(), filled_}, stream_.data());
   used_ = 0;
 }
 

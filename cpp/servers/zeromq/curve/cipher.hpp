@@ -25,7 +25,8 @@ class Cipher {
   // Precondition: the prefix has 16 bytes.
   Cipher(const Key& shared_key, std::string_view nonce_prefix);
 
-  void begin_box(const ShortNonce& nonce);
+  // `plain_bytes` is the size of its content.
+  void begin_box(const ShortNonce& nonce, std::uint64_t plain_bytes);
   // Encrypts or decrypts the next bytes of the box. `out` may be `bytes.data()`.
   void apply(std::string_view bytes, char* out);
   // Adds the next encrypted bytes to the tag.
@@ -35,17 +36,18 @@ class Cipher {
   [[nodiscard]] bool has_tag(const Tag& tag);
 
  private:
-  // libsodium computes eight blocks at once, in little more time than one.
+  // libsodium computes up to eight blocks at once.
   static constexpr std::size_t kStreamBytes = 512;
 
   void apply_blocks(std::string_view bytes, char* out);
-  void refill();
+  void refill(std::size_t wanted_bytes);
 
   Key key_;
   ShortNonce nonce_{};
   std::uint64_t next_block_ = 0;
   std::array<char, kStreamBytes> stream_{};  // the key stream before `next_block_`
-  std::size_t used_ = 0;                     // bytes of `stream_`
+  std::size_t filled_ = 0;                   // bytes of `stream_`
+  std::size_t used_ = 0;
   alignas(16) std::array<char, 256> authenticator_{};
 };
 
