@@ -1,7 +1,6 @@
 """CURVE between the ZeroMQ front and libzmq."""
 
 import random
-import signal
 from pathlib import Path
 
 import pytest
@@ -126,6 +125,7 @@ def test_receipts_and_heartbeats_pass_through_the_boxes(bus, keys):
     beats = {"heartbeat_ivl": 10, "heartbeat_timeout": 60_000, **keys.client()}
     worker = bus.connect(zmq.PULL, front.address, **beats)
     messages = numbered(5000, size=100)  # more than a worker gets without a receipt
+    messages.insert(2500, random.Random(1).randbytes(3 << 20))  # No PONG may split its parts.
     send_all(bus.connect(zmq.PUSH, front.address, **beats), messages)
     assert sorted(receive(worker, len(messages))) == sorted(messages)
 
@@ -197,7 +197,7 @@ def test_a_reload_admits_a_new_key_and_closes_only_a_revoked_one(bus, keys):
 
     keys.admit("stranger")
     (keys.clients / "leaver.key").unlink()
-    front.process.send_signal(signal.SIGHUP)
+    assert not front.reload()
     front.wait_connections(SUB=1, PUB=0, PUSH=1)
     assert subscriber.recv() == b"has waited"
 

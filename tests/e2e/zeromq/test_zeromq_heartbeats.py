@@ -58,9 +58,7 @@ def test_a_front_that_has_stood_still_blames_no_peer(bus):
 def test_a_pause_costs_no_sender_a_message(own_bus, make_cluster):
     cluster = make_cluster(1, settings=SETTINGS).start()
     entries = [{"topic": f"t{index}", "subscriber": "s"} for index in range(4)]
-    front = own_bus.front(*entries, cluster=cluster)
-    front.config.write_text(front.config.read_text() + "zeromq_journal: {size: 1MiB}\n")
-    front.start()
+    front = own_bus.front(*entries, cluster=cluster, journal_size="1MiB").start()
     messages = numbered(300, size=1000)
     beats = {"heartbeat_ivl": 100, "heartbeat_timeout": int(scaled(1000))}
 
