@@ -83,7 +83,8 @@ ROWS = {
     "storage/directory.hpp storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp "
     "net/key_file.hpp net/sockets/curve.hpp net/sockets/local_guard.hpp",
     "tracer": "base os trace client",
-    "zeromq": f"base os json logging {NET} net/status net/metrics ledger kv recipes client config",
+    "zeromq": f"base os json logging {NET} net/status net/metrics ledger kv recipes client config "
+    "storage/disk/crc32c.hpp",
     "zeromq/journal": "base os storage/disk/crc32c.hpp config/disk_reserve.hpp",
     "zeromq/report": "base os json",
     "zeromq/logic": "base kv recipes client/bus/feed_batch.hpp client/bus/message_batch.hpp "

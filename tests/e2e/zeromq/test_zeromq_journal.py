@@ -43,7 +43,7 @@ def test_what_crashed_fronts_have_read_is_stored_once_and_before_newer_messages(
     fill(own_bus, stopped.start(), messages[-20:-10])
     stopped.kill()
     fill(own_bus, stopped.start(), messages[-10:])
-    assert "9 MiB buffered" in stopped.command("status").stdout
+    wait_until("status counts them", lambda: "20031 messages" in stopped.command("status").stdout)
     stopped.cluster.start()
     stopped.wait_stored(len(messages))
     assert stored_values(stopped.cluster, stopped.topic) == messages

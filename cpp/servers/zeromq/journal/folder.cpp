@@ -70,6 +70,13 @@ Result<void> find_end(JournalRemains& remains) {
   return {};
 }
 
+std::optional<Timestamp> time_of_first_record(const JournalRemains& remains) {
+  auto file = os::InputFile::open(remains.folder.file_of(remains.segments.front()));
+  const Result<std::string> start = file ? file->read(RecordHead::kBytes) : file.error();
+  const auto head = start ? RecordHead::parse(*start, remains.entry.id) : std::nullopt;
+  return head ? std::optional(head->time) : std::nullopt;
+}
+
 }  // namespace
 
 Error journal_error(std::string_view action, const fs::path& path) {
@@ -133,7 +140,9 @@ Result<std::optional<JournalRemains>> JournalRemains::take(const fs::path& path)
   if (!entry)
     return Error{ErrorCode::io, "cannot use " + file.string() + ": " + entry.error().message};
   remains.entry = *entry;
-  if (!remains.segments.empty()) RETURN_IF_ERROR(find_end(remains));
+  if (remains.segments.empty()) return std::optional(std::move(remains));
+  RETURN_IF_ERROR(find_end(remains));
+  remains.since = time_of_first_record(remains);
   return std::optional(std::move(remains));
 }
 

@@ -44,8 +44,9 @@ struct JournalRemains {
   JournalFolder folder;
   JournalEntry entry;
   std::deque<JournalSegment> segments;
-  std::uint64_t confirmed = 0;  // The cluster may have confirmed more.
-  std::uint64_t end = 0;        // the index after the last message
+  std::uint64_t confirmed = 0;     // The cluster may have confirmed more.
+  std::uint64_t end = 0;           // the index after the last message
+  std::optional<Timestamp> since;  // of the first record
 };
 
 // Returns the error of a system call that has just failed.

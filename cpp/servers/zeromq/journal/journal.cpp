@@ -39,6 +39,7 @@ bool write_both(int file, std::string_view head, std::string_view values) {
 Journal::Journal(JournalRoot& root, JournalRemains remains)
     : root_(&root),
       entry_(std::move(remains.entry)),
+      since_(remains.since),
       folder_(std::move(remains.folder)),
       segments_(std::move(remains.segments)),
       written_(remains.end) {

@@ -45,6 +45,8 @@ class Journal {
   void close(std::function<void()> removed);
 
   [[nodiscard]] const JournalEntry& entry() const { return entry_; }
+  // Returns about when an adopted journal got its oldest message.
+  [[nodiscard]] std::optional<Timestamp> since() const { return since_; }
   [[nodiscard]] std::uint64_t confirmed() const { return confirmed_; }
   [[nodiscard]] std::uint64_t end() const { return written_ + unwritten_count_; }
   [[nodiscard]] bool empty() const { return confirmed_ == end(); }
@@ -68,6 +70,7 @@ class Journal {
 
   JournalRoot* root_;
   JournalEntry entry_;
+  std::optional<Timestamp> since_;
   JournalFolder folder_;
   std::deque<JournalSegment> segments_;
   std::uint64_t file_bytes_ = 0;

@@ -31,6 +31,7 @@ Forwarder::Forwarder(Services& services, Tally& tally, JournalRemains remains)
     : Forwarder(services, tally, Journal(services.journals, std::move(remains)), {}) {
   queue_.skip_to(journal_.confirmed());
   knows_counter_ = false;
+  if (journal_.since()) progressed_at_ = services_.loop.now() - age_of(*journal_.since());
   services_.adopted_journals.push_back(&journal_);
 }
 
