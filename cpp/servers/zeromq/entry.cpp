@@ -105,7 +105,8 @@ void Entry::add_connection(os::Descriptor socket) {
   const auto make = [this](Connection& connection) { return make_role(connection); };
   connections_.emplace(
       id, std::make_unique<Connection>(services_.loop, tally_, services_.large_inputs,
-                                       std::move(socket), make, closed, admission_.keys));
+                                       std::move(socket), make, closed, admission_.keys,
+                                       LinkWatch(services_.lost_links, settings_)));
 }
 
 std::string Entry::misfit_of(SocketType type) const {

@@ -9,6 +9,7 @@
 #include "servers/zeromq/logic/reader_memory.hpp"
 #include "servers/zeromq/logic/timeline.hpp"
 #include "servers/zeromq/sockets/large_inputs.hpp"
+#include "servers/zeromq/sockets/lost_links.hpp"
 
 namespace paxledger::zeromq {
 
@@ -26,6 +27,7 @@ struct Services {
   BacklogSum window_room{.limit = std::uint64_t{32} << 20};  // the first of them, in memory
   std::vector<const Journal*> adopted_journals;              // the oldest first
   LargeInputs large_inputs;
+  LostLinks lost_links{loop};
   ReaderMemory reader_memory;
   Timeline timeline;
   Errands errands;
