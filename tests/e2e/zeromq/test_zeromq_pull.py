@@ -81,6 +81,7 @@ def test_a_worker_with_a_small_queue_advances(bus):
     assert len(done) > 40
 
 
+@pytest.mark.long
 def test_after_a_crash_of_the_front_the_jobs_return_in_bulk(bus):
     front = bus.front({**WORKERS, "resend": 1_000_000}).start()
     worker = bus.connect(zmq.PULL, front.address)
@@ -114,6 +115,45 @@ def test_a_pause_of_the_front_that_outlasts_its_lease_repeats_nothing(bus):
         assert worker.recv() == b"new"
     end_worker(front, worker)
     assert receive(bus.connect(zmq.PULL, front.address), 11) == [*numbered(10), b"new"]
+
+
+@pytest.mark.long
+def test_an_outage_of_the_nodes_repeats_nothing(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    front = own_bus.front(WORKERS, cluster=cluster).start()
+    jobs = numbered(30_000)
+    with topic_of(front) as topic:
+        topic.publish_many(jobs)
+    worker = own_bus.connect(zmq.PULL, front.address)
+    got = receive(worker, 5000)
+    cluster.kill()
+    while worker.poll(100):
+        got.append(worker.recv())
+    front.wait_entry("its requests have failed", lambda entry: entry["warnings"], timeout=60)
+    cluster.start()
+    assert got + receive(worker, len(jobs) - len(got)) == jobs
+
+
+def test_a_worker_with_heartbeats_that_hangs_up_with_a_full_queue_keeps_it(bus):
+    front = bus.front(WORKERS).start()
+    with topic_of(front) as topic:
+        worker = bus.raw(front.address).handshake(b"PULL")
+        worker.command(b"PING", b"\0\0")
+        topic.publish_many(numbered(30))
+        assert [worker.receive()[0] for _ in range(30)] == numbered(30)
+        worker.command(b"PONG", worker.next_frame()[1].removeprefix(b"\x04PING\0\0"))
+        wait_received(front)
+        topic.publish_many(numbered(20, start=30))
+    worker.receive()
+    worker.close()
+    front.wait_connections(PULL=0)
+
+    # As one whose queue is still full, it gives no receipt.
+    worker = bus.raw(front.address).handshake(b"PULL")
+    assert [worker.receive()[0] for _ in range(20)] == numbered(20, start=30)
+    worker.close()
+    front.wait_connections(PULL=0)
+    assert set(receive(bus.connect(zmq.PULL, front.address), 50)) == set(numbered(50))
 
 
 def test_a_rewind_and_a_purge_reach_the_jobs_that_may_come_again(bus):
