@@ -179,6 +179,7 @@ def test_a_socket_that_returns_with_a_full_queue_continues_from_its_receipt(bus:
 def test_a_new_socket_right_after_such_a_hang_up_gets_the_queue_again(bus: Bus) -> None:
     front = start_with(bus, numbered(50))
     hang_up_while_stalled(bus, front)
+    front.wait_connections(SUB=0)
     time.sleep(0.3)  # A socket of this process that comes earlier is taken for a reconnect.
     reader = bus.connect(zmq.SUB, front.address, subscribe=b"")
     got = receive(reader, 50)
