@@ -97,6 +97,7 @@ nav:
           - reference/delivery.md
           - reference/topics.md
           - reference/zeromq.md
+          - reference/zeromq-readers.md
           - reference/celery.md
       - Experiment:
           - reference/result-format.md

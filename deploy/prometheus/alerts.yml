@@ -21,6 +21,15 @@ groups:
           summary: "The oldest write of {{ $labels.job }} has waited {{ $value | humanizeDuration }} for a majority"
           description: All later writes wait behind it. `paxledger status` names the link or the disk that holds it up.
 
+      - alert: PaxledgerRestartsOften
+        expr: |
+          resets(paxledger_uptime_seconds[15m]) >= 3
+            or resets(paxledger_zeromq_uptime_seconds[15m]) >= 3
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has started {{ $value }} times within 15 minutes"
+          description: Read the end of its log.
+
       - alert: PaxledgerOneFailureFromStop
         expr: |
           sum by (job) (paxledger_ready * (1 - paxledger_non_voting)

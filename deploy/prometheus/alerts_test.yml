@@ -38,6 +38,18 @@ tests:
     promql_expr_test:
       - {expr: 'ALERTS', eval_time: 30m, exp_samples: []}
 
+  - name: a node or a front that keeps crashing is named, and one restart is not
+    interval: 1m
+    input_series:
+      - {series: 'paxledger_uptime_seconds{job="paxledger", instance="a"}', values: 900 9 50 8 40 7 30}
+      - {series: 'paxledger_uptime_seconds{job="paxledger", instance="b"}', values: 900 9+60x5}
+      - {series: 'paxledger_zeromq_uptime_seconds{job="zeromq-paxledger", instance="c"}', values: 900 9 8 7 60 120 180}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing", alertname="PaxledgerRestartsOften"})'
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerRestartsOften"}', value: 2}
+
   - name: two of three nodes are one failure from a stop, and the leader misses the third
     interval: 1m
     input_series:

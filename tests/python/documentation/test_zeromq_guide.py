@@ -102,7 +102,27 @@ def test_the_first_reader_gets_what_was_sent_while_it_was_away(folder: Folder) -
         folder.wait_until_archived()
     folder.run("python3 sender.py three")
     with folder.running("reader.py") as output:
-        assert wait_for_output(output, scans("three")) == scans("three")
+        assert wait_for_output(output, scans("three")) == scans("one", "two", "three")
+
+
+def test_a_reader_that_acknowledges_gets_no_repeats(folder: Folder) -> None:
+    for word in "one", "two":
+        folder.run(f"python3 sender.py {word}")
+        with folder.running("exact.py") as output:
+            assert wait_for_output(output, scans(word)) == scans(word)
+            folder.wait_until_archived()
+
+
+def test_a_program_with_keys_is_served_after_a_reload(folder: Folder) -> None:
+    (entry,) = re.findall(r"(?m)^  - .*curve: .*\n", GUIDE)
+    address = f"tcp://127.0.0.1:{folder.cluster.take_port()}"
+    folder.run("python3 keys.py")
+    with folder.cluster.config.open("a", encoding="utf-8") as config:
+        config.write(entry.replace("tcp://*:5580", address))
+    folder.run("paxledger restart --only-zeromq")
+    folder.run(f"python3 camera.py {address}")
+    with folder.running("reader.py") as output:
+        wait_for_output(output, scans("encrypted"))
 
 
 @pytest.mark.long
