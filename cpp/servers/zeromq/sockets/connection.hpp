@@ -34,7 +34,7 @@ class Connection final : private net::Loop::Watcher {
   // the connection uses CURVE.
   Connection(net::Loop& loop, Tally& tally, LargeInputs& large_inputs, os::Descriptor socket,
              MakeRole make_role, std::function<void()> closed,
-             std::shared_ptr<const curve::Keys> keys = nullptr, const LinkWatch& link = {});
+             std::shared_ptr<const curve::Keys> keys, const LinkWatch& link);
   ~Connection() override;
 
   // Returns the string to which a role appends small output. Both take only whole frames.

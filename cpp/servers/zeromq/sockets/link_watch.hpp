@@ -17,7 +17,6 @@ namespace paxledger::zeromq {
 
 class LinkWatch {
  public:
-  LinkWatch() = default;
   LinkWatch(LostLinks& lost_links, const config::ZeromqEntry& entry);
 
   // Call it after the handshake.
