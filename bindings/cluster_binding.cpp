@@ -545,7 +545,7 @@ void define_cluster(py::module_& module) {
       .def("joining", &joining, "The nodes that are new in the file, and are to get a vote.")
       .def("take_warnings", &take_texts<&ClusterBinding::take_warnings>,
            "The edits that did not take effect.")
-      .def("take_losses", &take_texts<&ClusterBinding::take_unstored>,
+      .def("take_unstored", &take_texts<&ClusterBinding::take_unstored>,
            "Sentences on the messages that a front has read, but not stored.")
       .def("allow_empty_start", &ClusterBinding::allow_empty_start, py::arg("allowed"),
            "Whether a start without any data begins an empty cluster, even if one has run.")

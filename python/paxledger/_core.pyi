@@ -601,7 +601,7 @@ class LocalCluster:
         """
     def assess_bus(self, client: Client, reports: str) -> tuple[str, list[list[list[str]]]]:
         """
-        As assess(), with the front and the subscribers; and the tables of both.
+        As assess(), with the restarts, the front and the subscribers; and two tables.
         """
     def check_may_end(self) -> None:
         """
@@ -651,13 +651,17 @@ class LocalCluster:
         The configuration that the nodes run with, as read_configuration gives it.
         """
     def restart(self, node: int) -> None: ...
+    def restarts(self) -> str:
+        """
+        The array `restarts` of `paxledger status -o json`, as JSON.
+        """
     def resume(self, node: int) -> None: ...
     def set_vote(self, node: int, votes: bool, patience: float) -> None: ...
     def start(self, node: int) -> None: ...
     def stop(self, node: int) -> None: ...
-    def take_losses(self) -> list[typing.Any]:
+    def take_unstored(self) -> list[typing.Any]:
         """
-        A sentence for each loss of messages that a front held.
+        Sentences on the messages that a front has read, but not stored.
         """
     def take_warnings(self) -> list[typing.Any]:
         """

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import atexit
 import contextlib
+import json
 import logging
 import os
 import threading
@@ -62,6 +63,7 @@ class Cluster(BaseCluster):
     `kill`, `pause`, `resume`, `stop`, `start` and `restart` also take "zeromq", for the front.
 
     `start` applies the edits of the file to nodes that Python has started, and keeps their data.
+    A process that crashes stays down, unless `paxledger up` has started the cluster.
     The attributes show what runs, as of the last `start` or `status`.
 
     A `with` block starts the nodes, and stops them at the end. They never outlive the interpreter,
@@ -232,7 +234,7 @@ class Cluster(BaseCluster):
         """Update the attributes and warn, after a call that has read the file again."""
         for cluster in (self, *self._siblings()):
             cluster._show(cluster._core.refresh())
-        self._warn_of_losses()
+        self._warn_of_unstored()
         for text in self._core.take_warnings() + arguments.warnings_on(self.file):
             if text not in self._first_warnings:
                 warn_caller(text)
@@ -259,8 +261,9 @@ class Cluster(BaseCluster):
         """Start all nodes, or one, and wait until they serve requests.
 
         For all nodes, it also applies the edits of the file: it restarts nodes with other settings,
-        and adds or removes voters. If another program has started the nodes, an edit that they lack
-        is an error. After an interrupt, call it again.
+        adds or removes voters, and reloads the ZeroMQ front, whose programs stay connected. If
+        another program has started the nodes, an edit that they lack is an error. After an
+        interrupt, call it again.
 
         Args:
             node: A node, a site or "zeromq"; by default all that do not run.
@@ -313,17 +316,18 @@ class Cluster(BaseCluster):
     def stop(self, node: NodeName | None = None, *, accept_data_loss: bool = False) -> None:
         """Stop all nodes, or one. Their data stays.
 
-        The ZeroMQ front stops with all nodes.
+        The ZeroMQ front stops with all nodes. A warning counts the messages that wait in its
+        journal for the next start.
 
         Args:
             node: A node, a site or "zeromq"; by default all.
             accept_data_loss: Stop all nodes even if that ends the only copy of data, as
-                `paxledger down --accept-data-loss` does. A warning counts the lost messages.
+                `paxledger down --accept-data-loss` does.
 
         Raises:
             BadRequest: A node runs as a service, or was started by hand. Or the files of half of
                 the nodes or more were deleted, so that their memory has the last copy.
-            ProcessError: The front holds messages that the cluster does not take.
+            ProcessError: The front has messages that neither the cluster nor its journal takes.
 
         Example:
             >>> cluster.stop()
@@ -332,7 +336,7 @@ class Cluster(BaseCluster):
         if node is None:
             self._usable.down(bool(accept_data_loss))
             self.faults()
-            self._warn_of_losses()
+            self._warn_of_unstored()
         elif accept_data_loss:
             raise BadRequest("accept_data_loss is for the stop of all nodes; leave out the node")
         else:
@@ -415,8 +419,8 @@ class Cluster(BaseCluster):
 
         Raises:
             BadRequest: The files of half of the nodes or more were deleted.
-            ProcessError: The front holds messages that the cluster does not take, or a node does
-                not end.
+            ProcessError: The front has messages that neither the cluster nor its journal takes,
+                or a node does not end.
             Error: A write of one of its clients has failed unseen; see `Client.close`.
         """
         if not self._forked:
@@ -427,15 +431,15 @@ class Cluster(BaseCluster):
             finally:
                 self._close(kill=False)
             if Path(self.file).exists():  # Otherwise it was temporary, and all its data is gone.
-                self._warn_of_losses()
+                self._warn_of_unstored()
             raise_unseen(failure)
 
     def _check_may_close(self) -> None:
         if not self._closed and not self._owned.is_temporary(self.file):
             self._owned.check_may_end()
 
-    def _warn_of_losses(self) -> None:
-        for text in self._core.take_losses():
+    def _warn_of_unstored(self) -> None:
+        for text in self._core.take_unstored():
             warn_caller(text)
 
     def _close(self, *, kill: bool) -> None:
@@ -549,10 +553,15 @@ class Cluster(BaseCluster):
             1
         """
         status = self._status_of_nodes()
-        if self.zeromq:
+        if self.zeromq or any("last_end" in each for each in self._restarts()):
             with Client(self._address) as db:
                 status._add_bus(partial(self._usable.assess_bus, db._core))
         return status
+
+    def _restarts(self) -> list[dict[str, Any]]:
+        """Return what the supervisors of `paxledger up` have counted."""
+        restarts: list[dict[str, Any]] = json.loads(self._usable.restarts())
+        return restarts
 
     def _status_of_nodes(self) -> ClusterStatus:
         self._show(self._usable.refresh())  # The command line may have applied an edit.
@@ -738,6 +747,12 @@ class Cluster(BaseCluster):
         here = {node: state for node, state, _ in self._usable.processes()}
         return {node: here.get(node, "elsewhere") for node in self.ids}
 
+    def _with_process(self, nodes: list[int]) -> list[int]:
+        """Also keep the nodes that have crashed and are about to start again."""
+        waiting = {each["process"] for each in self._restarts() if each["waiting"]}
+        kept = super()._with_process(nodes)
+        return [node for node in nodes if node in kept or f"node-{node}" in waiting]
+
     def _order(self, action: str, node: int) -> None:
         with self._dependents.around(action, node):
             getattr(self._usable, action)(node)
@@ -749,7 +764,7 @@ class Cluster(BaseCluster):
         try:
             self._usable.order_zeromq(action, timeout)
         finally:
-            for text in self._core.take_losses():  # A fault is meant to do harm.
+            for text in self._core.take_unstored():  # A fault is meant to do harm.
                 _log.info("warning: %s", text)
 
     def _set_vote(self, node: int, votes: bool, timeout: float) -> None:

@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 import zmq
+import zmq.auth
 
 import paxledger
 from cluster import COMMAND
@@ -109,6 +110,28 @@ def test_the_front_follows_a_change_of_all_nodes(make_bus: MakeBus, by: str, new
             apply()
         assert publish(bus.addresses[1], b"new")
         assert stored_values(bus.cluster, "scans") == [b"one", b"one"]
+
+
+def test_python_applies_a_changed_key_file(make_bus: MakeBus, tmp_path: Path) -> None:
+    clients = tmp_path / "clients"
+    clients.mkdir()
+    public, secret = zmq.auth.create_certificates(tmp_path, "front")
+    Path(secret).chmod(0o600)
+    shutil.copy(zmq.auth.create_certificates(tmp_path, "first")[0], clients)
+    bus = make_bus({**SCANS, "curve": {"secret": secret, "clients": str(clients)}})
+    with paxledger.Cluster(bus.cluster.config) as cluster:
+        pid = bus.front()["pid"]
+        new_public, new_secret = zmq.auth.create_certificates(tmp_path, "second")
+        shutil.copy(new_public, clients)
+        cluster.start()
+        with zmq.Context() as context, context.socket(zmq.REQ) as request:
+            request.linger, request.rcvtimeo = 0, 60_000
+            request.curve_publickey, request.curve_secretkey = zmq.auth.load_certificate(new_secret)
+            request.curve_serverkey = zmq.auth.load_certificate(public)[0]
+            request.connect(bus.addresses[0])
+            request.send(b"admitted")
+            assert int(request.recv())
+        assert bus.front()["pid"] == pid
 
 
 @pytest.mark.long

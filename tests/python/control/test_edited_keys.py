@@ -103,7 +103,9 @@ ROWS = {
     "zeromq.insecure": row(True, on="bus", named="zeromq"),
     "zeromq.side": row("workers", on="bus", also=GROUP, named="zeromq"),
     "zeromq.worker_timeout": row("1min", on="bus", also=GROUP, named="zeromq"),
-    "zeromq.curve": row({"secret": "front.key_secret"}, on="bus", named="zeromq"),
+    "zeromq.curve": row(
+        {"secret": "front.key_secret", "clients": "keys"}, on="bus", named="zeromq"
+    ),
     "zeromq_journal.dir": row("journal", on="bus", named="zeromq_journal"),
     "zeromq_journal.size": row("1GiB", on="bus", named="zeromq_journal"),
     "zeromq_http": row(FREE, on="bus"),

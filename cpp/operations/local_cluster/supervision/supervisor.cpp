@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "base/os/replace_file.hpp"
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "network/config/quantities.hpp"
 #include "operations/local_cluster/logs.hpp"
@@ -172,7 +173,8 @@ bool Supervisor::has_file_in_place() const {
 void Supervisor::say(const std::string& text) const {
   const os::Descriptor log(
       ::open(log_file(child_.pid_file).c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
-  const std::tm now = fmt::localtime(std::time(nullptr));
+  const std::tm now =
+      fmt::localtime(std::chrono::system_clock::to_time_t(os::to_time_point(os::wall_now())));
   (void)os::write_fully(log.get(), fmt::format("{:%Y-%m-%dT%H:%M:%S} supervisor: {}\n", now, text));
 }
 
