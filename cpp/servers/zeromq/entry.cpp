@@ -245,20 +245,20 @@ bool Entry::is_busy(Side side) const {
 }
 
 void Entry::hand_over_if_done() {
-  if (!journal().empty()) return;
+  if (!journal().empty() || publisher_.forwarder().must_follow_older_journal()) return;
   if (dialer_ && connections_.empty()) dialer_->release_lock();
   const auto may_send_more = [](const auto& each) { return sends_unconfirmed(*each.second); };
   if (std::ranges::none_of(connections_, may_send_more)) address_lock_.end_handover();
 }
 
 void Entry::finish() {
+  if (std::exchange(is_finished_, true)) return;
   connections_.clear();
   subscriptions_.close();
   pull_workers_.close();
   requests_.close();
   if (dialer_) dialer_->release_lock();
   publisher_.finish();
-  is_finished_ = true;
 }
 
 // --- the report ---------------------------------------------------------------------------------

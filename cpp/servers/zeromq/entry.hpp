@@ -28,6 +28,9 @@ class Entry {
   };
 
   Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed, Hooks hooks);
+  Entry(const Entry&) = delete;
+  Entry& operator=(const Entry&) = delete;
+  ~Entry() { finish(); }
 
   // Listens or connects. Without a `lock_folder`, it shares its address with no other front. The
   // message of an error names the entry.
@@ -48,7 +51,7 @@ class Entry {
   [[nodiscard]] bool is_busy(Side side) const;
   // Lets another front take over the senders, once this one has stored all that it has read.
   void hand_over_if_done();
-  // Closes what is left, and the journal.
+  // Closes what is left, and the journal. Idempotent.
   void finish();
 
   void add_to(Report& report) const;

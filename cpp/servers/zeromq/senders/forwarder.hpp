@@ -49,12 +49,12 @@ class Forwarder {
   [[nodiscard]] std::uint64_t bytes() const { return journal_.unread_bytes() + window_.bytes(); }
   // Returns for how long messages have waited while the cluster has confirmed none.
   [[nodiscard]] Duration time_without_progress() const;
+  [[nodiscard]] bool must_follow_older_journal() const;
   // Returns why the last command has failed, or an empty text.
   [[nodiscard]] const std::string& problem() const { return problem_; }
   void add_to(EntryReport& report) const;
 
  private:
-  [[nodiscard]] bool must_follow_older_journal() const;
   void check_hold(Instant deadline);
   void send();
   void read_counter();
