@@ -42,6 +42,8 @@ def _crash_without_subscriber(drill: Drill) -> None:
     """A node is killed too, and a prune may overtake the subscriber."""
     shell, bus, machine = drill.shell, drill.bus, drill.random.choice(MACHINES)
     prunes, overtakes = drill.random.choice([(False, False), (True, False), (True, True)])
+    # Before the upgrade, `status` cannot see the places of the subscribers.
+    overtakes = overtakes and not bus.is_old
     shell.run(f"crash {SUBSCRIBER}")
     bus.note(Kind.PROGRAM_KILL, SUBSCRIBER)
     with drill.traffic():
