@@ -47,8 +47,8 @@ def test_a_dealer_has_many_requests_under_way_each_with_its_envelope(stage):
         requester.send_multipart([*envelope, b"job %d" % number])
     for _ in envelopes:
         reply_in_capitals(worker, receive(worker))
-    replies = {(*envelope, b"JOB %d" % number) for number, envelope in enumerate(envelopes)}
-    assert {receive(requester) for _ in envelopes} == replies
+    replies = [(*envelope, b"JOB %d" % number) for number, envelope in enumerate(envelopes)]
+    assert [receive(requester) for _ in envelopes] == replies
 
 
 @pytest.mark.parametrize(

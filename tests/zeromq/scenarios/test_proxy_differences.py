@@ -2,6 +2,9 @@
 
 Each test names one, gives its reason, and checks both outcomes. Whatever else passes through
 zmq_proxy must pass through the front: mend the front, and add nothing here without a reason.
+
+One difference has no fixed outcome: the replies of a DEALER or ROUTER worker to different requests
+may pass each other, because each is stored with its request.
 """
 
 from __future__ import annotations
@@ -12,12 +15,18 @@ from stage import await_subscribed, receive, receive_until
 from waiting import wait_until
 
 
-def test_xpub_also_hears_the_empty_prefix(stage):
+def test_xpub_always_has_the_empty_prefix(stage):
     """The front stores every message, also for readers that come later."""
     stage.open("xpub", "sub")
     publisher = stage.sender()
-    stage.reader().subscribe(b"weather")
-    assert receive(publisher) == (b"\x01" if stage.is_front else b"\x01weather",)
+    reader = stage.reader()
+    reader.subscribe(b"weather")
+    assert receive_until(publisher, (b"\x01weather",)) == ([(b"\x01",)] if stage.is_front else [])
+
+    reader.subscribe(b"")
+    reader.unsubscribe(b"")
+    reader.subscribe(b"mark")
+    assert ((b"\x00",) in receive_until(publisher, (b"\x01mark",))) != stage.is_front
 
 
 def test_xsub_sends_nothing_but_subscriptions_to_the_publishers(stage):
@@ -78,6 +87,33 @@ def test_a_worker_reaches_a_requester_only_by_a_request_and_not_by_its_routing_i
     worker.send_multipart([b"station-7", b"unasked"])
     worker.send_multipart([name, b"reply"])
     assert receive_until(requester, (b"reply",)) == ([] if stage.is_front else [(b"unasked",)])
+
+
+def test_a_first_message_of_one_empty_frame_reaches_no_worker(stage):
+    """It looks exactly like the probe of ZMQ_PROBE_ROUTER, which must not become a job."""
+    stage.open("dealer", "dealer")
+    requester, worker = stage.sender(), stage.reader()
+    requester.send(b"")
+    requester.send(b"job")
+    assert receive(worker)[1:] == (b"job" if stage.is_front else b"",)
+
+
+def test_the_envelope_of_req_stays_in_the_front(stage):
+    """Only the body is stored, so that every kind of worker can read it."""
+    stage.open("req", "dealer")
+    requester, worker = stage.sender(req_correlate=1), stage.reader()
+    requester.send(b"job")
+    _, *envelope, _ = receive(worker)
+    assert [len(frame) for frame in envelope] == ([0] if stage.is_front else [4, 0])
+
+
+def test_a_reply_begins_with_an_empty_frame_if_its_request_does(stage):
+    """That frame is such an envelope, which the front puts back."""
+    stage.open("dealer", "dealer")
+    requester, worker = stage.sender(), stage.reader()
+    requester.send_multipart([b"", b"job"])
+    worker.send_multipart([receive(worker)[0], b"reply"])
+    assert receive(requester) == ((b"", b"reply") if stage.is_front else (b"reply",))
 
 
 @pytest.mark.parametrize(

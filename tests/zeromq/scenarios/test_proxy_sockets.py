@@ -8,7 +8,7 @@ from collections.abc import Sequence
 import pytest
 import zmq
 
-from accounting.record import Frames
+from accounting.record import DEFAULT_QUEUE, Frames
 from peers import numbered
 from stage import PATTERNS, PLAIN, Stage, Wiring, await_subscribed, receive
 
@@ -43,8 +43,9 @@ def pass_messages(stage: Stage, pair: str, wiring: Wiring, messages: Sequence[Fr
     reader_keys = {"subscriber": "archive"} if far == "named" else {}
     stage.open(near, "sub" if reader_keys else far, wiring, **reader_keys)
     pattern = PATTERNS[near]
-    # A PUB socket with a short queue drops messages before any middle sees them.
-    sender, reader = stage.sender(**({"sndhwm": 1000} if pattern == "news" else {})), stage.reader()
+    # With a short queue, PUB, REP and ROUTER sockets drop messages before any middle sees them.
+    sender = stage.sender(**({"sndhwm": DEFAULT_QUEUE} if pattern == "news" else {}))
+    reader = stage.reader(sndhwm=DEFAULT_QUEUE)
     if pattern == "calls":
         for message in messages:
             call(sender, reader, message)
