@@ -33,6 +33,19 @@ Result<ZeromqAddress> parse_ipc_path(std::string_view path, const std::filesyste
                    " bytes, and that of a socket at most " + std::to_string(kPathBytesMax)};
 }
 
+// The name of a VLAN's interface, such as eth0.100, ends in a number, as no name of a host does.
+std::optional<net::Address> parse_vlan_address(std::string_view text) {
+  const std::size_t dot = text.find('.');
+  const std::size_t colon = text.find(':');
+  if (dot >= colon || colon == std::string_view::npos) return std::nullopt;
+  const std::string_view vlan = text.substr(dot, colon - dot);
+  auto address = net::parse_address(std::string(text).erase(dot, vlan.size()));
+  if (!address || !address->is_name() || !parse_decimal<std::uint16_t>(vlan.substr(1)))
+    return std::nullopt;
+  address->host += vlan;
+  return *address;
+}
+
 // Errors: configuration, with the reason alone.
 Result<ZeromqAddress> parse_zeromq_address(std::string_view text,
                                            const std::filesystem::path& folder) {
@@ -44,6 +57,7 @@ Result<ZeromqAddress> parse_zeromq_address(std::string_view text,
   }
   std::string host_and_port(text.substr(kTcp.size()));
   if (host_and_port.starts_with("*:")) host_and_port.replace(0, 1, "0.0.0.0");
+  if (auto vlan = parse_vlan_address(host_and_port)) return ZeromqAddress{.tcp = std::move(*vlan)};
   ASSIGN_OR_RETURN(tcp, net::parse_address(host_and_port));
   if (tcp.host == "localhost" || tcp.host == "lo") tcp.host = "127.0.0.1";
   return ZeromqAddress{.tcp = std::move(tcp)};
@@ -177,7 +191,8 @@ class EntryParser {
                           "an address " + example + " (" + address.error().message + ")");
     }
     entry_.address = *address;
-    if (entry_.connects && address->tcp.is_wildcard()) {
+    if (entry_.connects &&
+        (address->tcp.is_wildcard() || parse_vlan_address(address->tcp.text()))) {
       return refuse_value(key, given, "the address of one machine, " + example);
     }
     if (address->is_private() || entry_.insecure) return {};
@@ -271,8 +286,8 @@ std::vector<ZeromqEntry> zeromq_entries_here(const Configuration& configuration)
   std::erase_if(entries, [](const ZeromqEntry& entry) {
     const net::Address& tcp = entry.address.tcp;
     if (entry.connects || entry.address.is_private() || tcp.is_wildcard()) return false;
-    if (!tcp.is_name()) return !net::is_local(tcp);
     if (::if_nametoindex(tcp.host.c_str()) != 0) return false;
+    if (!tcp.is_name()) return !net::is_local(tcp);
     // A name that cannot be looked up stays, so that the front reports it.
     const auto addresses = net::resolve(tcp);
     return addresses && std::ranges::none_of(*addresses, net::is_local);

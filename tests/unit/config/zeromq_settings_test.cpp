@@ -23,6 +23,9 @@ constexpr const char* kAllKindsOfEntries =
     "  - {topic: scans, bind: ipc://run/../bus, subscriber: archive, resend: 1_000}\n"
     "  - {topic: 'größe: \"x\"', bind: 'tcp://*:5560', group: workers, insecure: true}\n"
     "  - {topic: blocks, connect: 'tcp://[::1]:28332', since: all}\n"
+    "  - {topic: t, bind: 'tcp://eth0.100:1', group: g, side: workers, worker_timeout: 2h,\n"
+    "     resend: 0, curve: {secret: front.key_secret, clients: keys}}\n"
+    "zeromq_journal: {dir: journal, size: 1GiB}\n"
     "zeromq_http: http://localhost:7190\n";
 
 TEST(ZeromqSettings, EachAddressHasOneSpelling) {
@@ -37,8 +40,15 @@ TEST(ZeromqSettings, EachAddressHasOneSpelling) {
       {.topic = "größe: \"x\"",
        .address = {{"0.0.0.0", 5560}},
        .group = "workers",
+       .resend = 1000,
        .insecure = true},
-      {.topic = "blocks", .address = {{"::1", 28332}}, .connects = true, .since = kZeromqSinceAll}};
+      {.topic = "blocks", .address = {{"::1", 28332}}, .connects = true, .since = kZeromqSinceAll},
+      {.topic = "t",
+       .address = {{"eth0.100", 1}},
+       .group = "g",
+       .serves_workers = true,
+       .worker_timeout = std::chrono::hours(2),
+       .curve = ZeromqCurve{.secret = "/etc/front.key_secret", .clients = "/etc/keys"}}};
   EXPECT_TRUE(read->zeromq.entries == expected);
   EXPECT_EQ(read->zeromq.http, (Address{"127.0.0.1", 7190}));
 }
@@ -50,6 +60,8 @@ TEST(ZeromqSettings, ARecordHasTheSameEntries) {
   ASSERT_TRUE(recorded.ok()) << recorded.error().message;
   EXPECT_TRUE(recorded->zeromq.entries == read->zeromq.entries);
   EXPECT_EQ(recorded->zeromq.http, read->zeromq.http);
+  EXPECT_EQ(recorded->zeromq.journal_dir, "/etc/journal");
+  EXPECT_EQ(recorded->zeromq.journal_bytes, 1U << 30);
 }
 
 TEST(ZeromqSettings, AWrongEntryIsRefusedAtItsPlace) {
@@ -63,7 +75,14 @@ TEST(ZeromqSettings, AWrongEntryIsRefusedAtItsPlace) {
       {bound + ", group: g, since: 1h", "4:58: found since with group"},
       {bound + ", resend: 5", "4:49: found resend alone"},
       {bound + ", group: g, resend: -1", "4:59: found \"-1\" for zeromq.resend"},
-      {bound + ", group: g, resend: 10001", "from 0 to 10000"},
+      {bound + ", group: g, resend: 1000001", "from 0 to 1000000"},
+      {bound + ", side: workers", "found side alone, expected also group"},
+      {bound + ", group: g, side: clients", "for zeromq.side, expected workers"},
+      {bound + ", worker_timeout: 1h", "found worker_timeout alone"},
+      {bound + ", curve: {clients: keys}", "secret"},
+      {bound + ", curve: {secret: s}", "expected also curve.clients or curve.server"},
+      {bound + ", curve: {secret: s, server: k}", "expected also curve.socket"},
+      {"topic: t, bind: 'tcp://*:1', curve: {secret: s, clients: any}", "checks no keys"},
       {bound + ", since: 10", "4:48: found \"10\" for zeromq.since"},
       {bound + ", group: 'a#b'", "4:48: found \"a#b\" for zeromq.group"},
       {bound + ", subscriber: ", "4:41: found no value for \"subscriber\""},
@@ -74,8 +93,8 @@ TEST(ZeromqSettings, AWrongEntryIsRefusedAtItsPlace) {
       {"topic: t, bind: inproc://x", "neither tcp:// nor ipc://"},
       {"topic: t, bind: tcp://127.0.0.1:0", "4:22: "},
       {"topic: t, bind: ipc:///" + std::string(107, 'x'), "at most 107"},
-      {"topic: t, bind: 'tcp://*:1'", "`insecure: true` allows that"},
-      {"topic: t, connect: tcp://db1:1", "`insecure: true` allows that"},
+      {"topic: t, bind: 'tcp://*:1'", "allow that with `insecure: true`"},
+      {"topic: t, connect: tcp://db1:1", "allow that with `insecure: true`"},
       {"topic: t, connect: 'tcp://*:1', insecure: true", "the address of one machine"}};
   for (const auto& [entry, expected] : cases) {
     EXPECT_THAT(refusal_of_entries("  - {" + entry + "}\n"), testing::HasSubstr(expected));
@@ -107,7 +126,7 @@ TEST(ZeromqSettings, AMachineLeavesOutOnlyTheEntriesThatBindAnotherOne) {
   auto read =
       with_entries(std::string("  - {topic: t, bind: tcp://192.0.2.1:1, insecure: true}\n") +
                    kAllKindsOfEntries);
-  EXPECT_EQ(zeromq_entries_here(*read).size(), 5U) << "on one machine, that is a mistake";
+  EXPECT_EQ(zeromq_entries_here(*read).size(), 6U) << "on one machine, that is a mistake";
   for (NodeEntry& node : read->nodes) node.key = "whose secret key is elsewhere";
   EXPECT_EQ(zeromq_entries_here(*read).size(), 4U);
   EXPECT_EQ(zeromq_entries_here(*read).front().topic, "scans");

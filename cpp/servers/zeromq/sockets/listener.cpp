@@ -72,7 +72,7 @@ Result<void> Listener::open(bool has_predecessor) {
 
 Result<void> Listener::open_tcp(bool has_predecessor) {
   net::Address local = address_.tcp;
-  if (local.is_name()) {
+  if (!net::SocketAddress::of(local)) {
     ASSIGN_OR_RETURN(resolved, address_for_name(local));
     local = resolved;
   }
