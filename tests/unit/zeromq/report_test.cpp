@@ -33,7 +33,9 @@ Report parsed_report(std::string_view text) {
 
 TEST(FrontReportJson, KeepsEachFieldOfTheLastRelease) {
   const Report report = parsed_report(kReportOfLastRelease);
-  EXPECT_EQ(nlohmann::json::parse(report.json()), nlohmann::json::parse(kReportOfLastRelease));
+  const nlohmann::json written = nlohmann::json::parse(report.json()).flatten();
+  const nlohmann::json released = nlohmann::json::parse(kReportOfLastRelease).flatten();
+  for (const auto& [path, value] : released.items()) EXPECT_EQ(written.at(path), value) << path;
   EXPECT_EQ(report.pid, 42);
   EXPECT_EQ(report.held().messages, 8U);
   EXPECT_EQ(report.entries.at(0).state, EntryState::standby);

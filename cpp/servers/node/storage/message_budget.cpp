@@ -60,13 +60,17 @@ std::uint64_t message_budget(const config::Configuration& configuration, const S
   const std::uint64_t reserve = configuration.service.disk_reserve.on_disk_of(disk.capacity_bytes);
   const std::uint64_t own = (disk.usable_bytes - std::min(disk.usable_bytes, reserve)) / disk.nodes;
   const std::uint64_t quarter = own / 4 / kMebibyte * kMebibyte;
-  const std::uint64_t default_budget =
-      disk.capacity_bytes == 0 ? kDefaultMin
-                               : std::max({quarter, std::min(kDefaultMin, 2 * quarter), kMebibyte});
+  // This follows the size of the disk, so a start on a full one leaves no tiny budget behind.
+  const std::uint64_t whole =
+      (disk.capacity_bytes - std::min(disk.capacity_bytes, reserve)) / disk.nodes;
+  const std::uint64_t least =
+      disk.capacity_bytes == 0
+          ? kDefaultMin
+          : std::clamp(whole / 2 / kMebibyte * kMebibyte, kMebibyte, kDefaultMin);
   // A restore takes whatever the disk holds: its backlog may be from a larger cluster.
   if (configuration.is_incomplete() && disk.capacity_bytes != 0)
     return std::max({named, 3 * quarter, kMebibyte});
-  return named != 0 ? named : default_budget;
+  return named != 0 ? named : std::max(quarter, least);
 }
 
 }  // namespace paxledger::node
