@@ -189,8 +189,10 @@ def kill_program(bus: Bus, chance: random.Random) -> Iterator[None]:
     if how:
         stall = _stall(bus, peer, how)
         time.sleep(stalled_s)
+    began = time.time()
     peer.kill()
     kill = bus.note(Kind.PROGRAM_KILL, "kill", peer.record.name)
+    kill.began = began  # Another worker may have its jobs before it is seen to have ended.
     if how == "pause":
         kill.struck = stall.struck  # It cannot have given a receipt for a later message.
     yield

@@ -118,7 +118,7 @@ class Findings:
         faults = self._faults_of(programs)
         for cause in causes:
             for fault in faults:
-                if not _kinds_of(fault, programs) & {*cause.kinds} or struck_by < fault.struck:
+                if not _kinds_of(fault, programs) & {*cause.kinds} or struck_by < fault.earliest:
                     continue
                 if oldest < _start_of(cause, fault, faults):
                     continue
@@ -129,7 +129,7 @@ class Findings:
 
     def may_have_reconnected(self, program: Program, time: float) -> bool:
         """Whether the program's socket at that time, or the one before, has lost a connection."""
-        faults = [each for each in self._faults_of([program]) if each.struck <= time]
+        faults = [each for each in self._faults_of([program]) if each.earliest <= time]
         kills = sorted(each.since for each in faults if each.kind in PROGRAM_ENDS)
         began = kills[-2] if len(kills) > 1 else -math.inf
         return any(_kinds_of(each, [program]) & {*BREAKS} for each in faults if each.since >= began)

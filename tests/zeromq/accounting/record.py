@@ -122,3 +122,9 @@ class Fault:
     until: float = math.inf  # All programs were seen to work again.
     program: str = ""  # the name, for a fault of a program or of its link
     text: str = ""
+    began: float = math.inf  # For a kill that took a while: the moment before the signal.
+
+    @property
+    def earliest(self) -> float:
+        """The first moment at which it can have had an effect."""
+        return min(self.began, self.struck)
