@@ -284,7 +284,12 @@ void Entry::add_to(Report& whole) const {
   requests_.add_to(report);
 
   whole.journal_bytes += journal().file_bytes();
-  if (!journal().problem().empty()) whole.journal_problem = journal().problem();
+  if (!journal().problem().empty()) {
+    whole.journal_problem = journal().problem();
+  } else if (journal().unsaved_count() > 0) {
+    whole.journal_problem =
+        "its journal was deleted, so leave it running until it has stored what it can";
+  }
   if (whole.cluster_problem.empty()) whole.cluster_problem = publisher_.forwarder().problem();
 }
 

@@ -41,6 +41,7 @@ class Front {
   using Entries = std::vector<std::unique_ptr<Entry>>;
 
   [[nodiscard]] Result<void> change_to(const Setup& setup);
+  [[nodiscard]] Result<void> try_new_addresses(const Setup& setup);
   [[nodiscard]] Result<void> take_over(const Setup& setup);
   [[nodiscard]] Result<void> watch_cluster(const FrontOptions& options);
   [[nodiscard]] Result<Entries> open_new_entries(const Setup& setup);
@@ -71,7 +72,7 @@ class Front {
   std::optional<Revision> heard_revision_;
   std::uint64_t reloads_ = 0;
   std::string reload_problem_;
-  std::uint64_t unwritten_ = 0;  // messages that entries have ended with, on a full disk
+  std::uint64_t unsaved_ = 0;  // messages that entries have ended with, outside the journal
   net::Timer tick_timer_;
   std::uint64_t ticks_ = 0;
   Callbacks callbacks_{services_.loop};
@@ -119,10 +120,26 @@ Result<void> Front::change_to(const Setup& setup) {
   const JournalOptions& journal = setup.options.journal;
   if (journal.dir != options_.journal.dir || journal.bytes_max != options_.journal.bytes_max)
     return Error{ErrorCode::configuration, "another journal needs a new process of the front"};
-  Result<void> taken = take_over(setup);
+  Result<void> taken = try_new_addresses(setup);
+  if (taken) taken = take_over(setup);
   if (!taken) std::ignore = watch_cluster(options_);
   end_leaving_entries();
   return taken;
+}
+
+// Otherwise, an edit that fails at a port would leave its subscribers and groups in the cluster.
+Result<void> Front::try_new_addresses(const Setup& setup) {
+  for (const config::ZeromqEntry& entry : setup.options.entries) {
+    const auto has_its_port = [&entry](const config::ZeromqEntry& old) {
+      return old.address == entry.address ||
+             (!old.address.is_ipc() && old.address.tcp.port == entry.address.tcp.port);
+    };
+    if (entry.connects || std::ranges::any_of(options_.entries, has_its_port)) continue;
+    Listener listener(services_.loop, entry.address, {});
+    if (const Result<void> opened = listener.open(false); !opened)
+      return Error{opened.error().code, entry.label() + ": " + opened.error().message};
+  }
+  return {};
 }
 
 // All that can fail comes first. New entries open before old ones close, so that a program whose
@@ -207,7 +224,7 @@ void Front::end_leaving_entries() {
   run_until(services_.loop, has_no_errands, services_.loop.now() + 1s);
   const auto is_closed = [this] { return !services_.journals.is_closing(); };
   run_until(services_.loop, is_closed, services_.loop.now() + 5s);
-  for (const auto& entry : leaving_) unwritten_ += entry->journal().unwritten_count();
+  for (const auto& entry : leaving_) unsaved_ += entry->journal().unsaved_count();
   leaving_.clear();
   adopted_.search();
   std::erase_if(feeds_, [this](const auto& feed) {
@@ -294,8 +311,8 @@ Result<void> Front::stop() {
   logging::info("stopping");
   stop_entries(services_.loop, entries_);
   const std::uint64_t waiting = report().held().messages;
-  std::uint64_t unwritten = 0;
-  for (const auto& entry : entries_) unwritten += entry->journal().unwritten_count();
+  std::uint64_t unsaved = 0;
+  for (const auto& entry : entries_) unsaved += entry->journal().unsaved_count();
   tick_timer_.cancel();
   callbacks_.drop_all();
   adopted_.close();
@@ -305,13 +322,14 @@ Result<void> Front::stop() {
   run_until(services_.loop, is_done, services_.loop.now() + 1s);
 
   if (waiting == 0) logging::info("stopped with all messages stored");
-  if (waiting > unwritten) {
-    logging::info("stopped with {} messages in {}, which the next front stores",
-                  waiting - unwritten, services_.journals.options().dir.string());
+  if (waiting > unsaved) {
+    logging::info("stopped with {} messages in {}, which the next front stores", waiting - unsaved,
+                  services_.journals.options().dir.string());
   }
-  if (unwritten + unwritten_ == 0) return {};
-  return Error{ErrorCode::timeout, "lost " + std::to_string(unwritten + unwritten_) +
-                                       " messages, because the journal could not be written"};
+  if (unsaved + unsaved_ == 0) return {};
+  return Error{ErrorCode::timeout,
+               "lost " + std::to_string(unsaved + unsaved_) +
+                   " messages, because the journal could not be written, or was deleted"};
 }
 
 }  // namespace

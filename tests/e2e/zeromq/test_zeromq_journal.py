@@ -1,5 +1,6 @@
 """What the ZeroMQ front has read survives its crash, and is stored exactly once."""
 
+import os
 import random
 import shutil
 from pathlib import Path
@@ -114,6 +115,27 @@ def test_a_torn_end_is_cut_off_and_other_damage_is_reported(own_bus, stopped):
     wait_until("status names it", lambda: kept.name in stopped.command("status").stdout)
     kept.unlink()
     wait_until("the problem is over", lambda: not stopped.status()["journal_problem"])
+
+
+@pytest.mark.parametrize("size", [0, 70])
+def test_a_file_that_is_cut_after_a_stop_is_damage(own_bus, stopped, size):
+    for message in b"first", b"second":
+        fill(own_bus, stopped, [message])
+    assert stopped.stop() == 0
+    os.truncate(min(stopped.journal.rglob("*.log")), size)
+    stopped.cluster.start()
+    stopped.start().wait_entry(
+        "it counts them", lambda got: got["damaged_messages"] == 2 - size // 70
+    )
+    wait_until("it needs attention", lambda: ".damaged" in stopped.status()["journal_problem"])
+
+
+def test_a_journal_that_is_deleted_is_named_and_a_stop_admits_the_loss(own_bus, stopped):
+    fill(own_bus, stopped, numbered(10))
+    shutil.rmtree(stopped.journal)
+    wait_until("it says so", lambda: "was deleted" in stopped.status()["journal_problem"])
+    assert stopped.stop() == 5
+    assert "lost 10 messages" in stopped.log_text()
 
 
 def test_the_journal_of_a_removed_entry_is_stored(own_bus, stopped):

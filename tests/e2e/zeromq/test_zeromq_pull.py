@@ -248,6 +248,33 @@ def test_a_job_that_kills_its_workers_becomes_a_dead_letter(bus, count, restart_
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("worker_count", [2, 3])
+def test_several_workers_bury_the_poison_job_of_a_batch_and_status_tells_of_it(bus, worker_count):
+    front = bus.front(WORKERS).start()
+    jobs, done, warnings = numbered(300), set(), set()
+    workers = [bus.connect(zmq.PULL, front.address) for _ in range(worker_count)]
+    front.wait_connections(PULL=worker_count)
+    with topic_of(front) as topic:
+        topic.publish_many(jobs)
+
+        def work_and_see_it_dead():
+            for index, worker in enumerate(workers):
+                while worker.poll(20):
+                    if (job := worker.recv()) == jobs[50]:
+                        worker.close()
+                        workers[index] = bus.connect(zmq.PULL, front.address)
+                        break
+                    done.add(job)
+            warnings.update(front.status()["entries"][0]["warnings"])
+            return topic.groups()["workers"].dead
+
+        wait_until("the job is a dead letter", work_and_see_it_dead, 120)
+        assert [each.value for each in topic.dead("workers")] == [jobs[50]]
+    assert done == set(jobs) - {jobs[50]}
+    assert any("with the same jobs" in warning for warning in warnings)
+
+
+@pytest.mark.long
 def test_stalled_workers_with_large_jobs_take_bounded_memory(own_bus, make_cluster):
     front = own_bus.front(WORKERS, cluster=make_cluster(1, settings=SETTINGS).start()).start()
     count = 40  # Their sockets take less than half of a job.

@@ -64,7 +64,13 @@ def test_settings_that_cannot_be_served_change_nothing_and_are_named(bus):
     assert "subscribr" in front.edit({**entry, "subscribr": "x"}).reload()
     with socket.create_server(("127.0.0.1", bus.ports.take())) as taken:
         address = f"tcp://127.0.0.1:{taken.getsockname()[1]}"
-        assert address in front.edit({**entry, "resend": 1}, {"bind": address}).reload()
+        assert (
+            address
+            in front.edit({**entry, "resend": 1}, {"bind": address, "subscriber": "oops"}).reload()
+        )
+    assert [each["name"] for each in bus.cluster.json("topic", front.topic)["subscribers"]] == [
+        "archive"
+    ]
     assert "keeps its old settings" in front.command("status").stdout
     bus.connect(zmq.PUSH, entry["bind"]).send(b"still served")
     assert reader.recv() == b"still served" and not ends.poll(0)

@@ -136,10 +136,11 @@ class BusAssessment {
     }
     if (entry.circles >= kCirclesMin) {
       add("zeromq_warning",
-          fmt::format("{}: its readers go in circles: {} in a row have ended before they got past "
-                      "the {} messages that `resend` repeats. Let them run longer, or lower both "
-                      "their RCVHWM and `resend`",
-                      name, entry.circles, entry.resend));
+          fmt::format(
+              "{}: its readers go in circles: {} in a row have ended before they got past "
+              "the {} messages that `resend` repeats. Unless a message crashes them, let them "
+              "run longer, or lower both their RCVHWM and `resend`",
+              name, entry.circles, entry.resend));
     }
     for (const std::string& warning : entry.warnings)
       add("zeromq_warning", fmt::format("{}: {}", name, warning));

@@ -52,7 +52,7 @@ Result<KeyPair> read_own_keys(const fs::path& file) {
     return bad_key_file(file, "has only a public key; name the file that ends in .key_secret");
   if (certificate.secret_keys.empty()) {
     return bad_key_file(file,
-                        "has no line `secret-key = \"…\"`; name a file NAME.key_secret, as "
+                        "has no line `secret-key = \"KEY\"`; name a file NAME.key_secret, as "
                         "zmq.auth.create_certificates() writes it");
   }
   if (certificate.secret_keys.size() > 1) return bad_key_file(file, "has several secret keys");
@@ -67,7 +67,7 @@ Result<std::vector<Key>> read_public_keys(const fs::path& file) {
   ASSIGN_OR_RETURN(certificate, read_certificate(file));
   if (!certificate.public_keys.empty()) return certificate.public_keys;
   return bad_key_file(file,
-                      "has no line `public-key = \"…\"`; expected a file NAME.key, as "
+                      "has no line `public-key = \"KEY\"`; expected a file NAME.key, as "
                       "zmq.auth.create_certificates() writes it");
 }
 

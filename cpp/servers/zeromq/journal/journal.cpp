@@ -42,7 +42,8 @@ Journal::Journal(JournalRoot& root, JournalRemains remains)
       since_(remains.since),
       folder_(std::move(remains.folder)),
       segments_(std::move(remains.segments)),
-      written_(remains.end) {
+      written_(remains.end),
+      is_adopted_(true) {
   for (const JournalSegment& segment : segments_) file_bytes_ += segment.size;
   unread_bytes_ = file_bytes_;
   confirm(remains.confirmed);
@@ -92,9 +93,8 @@ Result<void> Journal::write_record() {
 }
 
 Result<void> Journal::begin_segment() {
-  struct stat folder {};
-  const bool is_deleted = ::fstat(folder_.lock.get(), &folder) == 0 && folder.st_nlink == 0;
-  if (!folder_.lock.is_open() || is_deleted) {
+  check_folder();
+  if (!folder_.lock.is_open()) {
     ASSIGN_OR_RETURN(created, root_->create_folder(entry_));
     folder_ = std::move(created);
   }
@@ -166,6 +166,7 @@ Result<void> Journal::skip_damage() {
   ASSIGN_OR_RETURN(rest, read_bytes(read_offset_ + 1, left));
   const std::size_t next = find_record_head(rest.view(), entry_.id);
   root_->keep_damaged(folder_.file_of(segment), entry_.id);
+  has_kept_damage_ = true;
   advance(1 + (next < rest.size() ? next : left));
   return {};
 }
@@ -191,6 +192,21 @@ void Journal::confirm(std::uint64_t index) {
     remove_first_segment();
 }
 
+void Journal::give_up(std::uint64_t index) {
+  if (!has_kept_damage_) root_->keep_damaged(folder_.path / segment_name(index), entry_.id);
+  confirm(index);
+}
+
+// The next message gets a new folder. Of the earlier ones, those in memory or in an open file are
+// still stored.
+void Journal::check_folder() {
+  struct stat folder {};
+  if (::fstat(folder_.lock.get(), &folder) != 0 || folder.st_nlink > 0) return;
+  folder_.lock.reset();
+  write_file_.reset();
+  deleted_end_ = written_;
+}
+
 void Journal::remove_first_segment() {
   if (read_segment_ == 0) leave_read_segment();
   --read_segment_;
@@ -200,8 +216,11 @@ void Journal::remove_first_segment() {
 }
 
 void Journal::tick() {
+  if (!segments_.empty()) check_folder();
   write();
-  if (std::max(confirmed_, synced_) < written_at_tick_ && !root_->is_syncing(entry_.id)) sync();
+  if (std::max({confirmed_, synced_, deleted_end_}) < written_at_tick_ &&
+      !root_->is_syncing(entry_.id))
+    sync();
   const bool is_idle =
       std::exchange(written_at_tick_, written_) == written_ && confirmed_ == written_;
   idle_ticks_ = is_idle ? std::min(idle_ticks_ + 1, kIdleTicksMax) : 0;
@@ -225,11 +244,15 @@ void Journal::sync() {
 }
 
 void Journal::close(std::function<void()> removed) {
+  check_folder();
   write();
   if (!folder_.lock.is_open()) return;
   write_file_.reset();
   read_file_.reset();
   if (confirmed_ == written_) return root_->remove_folder(std::move(folder_), std::move(removed));
+  // An empty record in a segment of its own tells a file that is cut later from a torn write.
+  if (!is_adopted_ && unwritten_count_ == 0) std::ignore = write_record();
+  write_file_.reset();
   sync();
   root_->release_folder(std::move(folder_));
 }

@@ -13,6 +13,8 @@
 //  3. The loop only reads and writes files. JournalRoot's thread syncs and deletes them.
 #pragma once
 
+#include <algorithm>
+
 #include "base/bytes.hpp"
 #include "servers/zeromq/journal/root.hpp"
 
@@ -38,6 +40,8 @@ class Journal {
   [[nodiscard]] Result<std::optional<Record>> read();
   // The messages before this index need not be kept or read any more.
   void confirm(std::uint64_t index);
+  // Leaves a mark for a person that the messages before this index are lost, and confirms them.
+  void give_up(std::uint64_t index);
   // Call it ten times a second.
   void tick();
   // Removes the journal if it is empty, and then calls `removed` on another thread. Otherwise it
@@ -50,7 +54,10 @@ class Journal {
   [[nodiscard]] std::uint64_t confirmed() const { return confirmed_; }
   [[nodiscard]] std::uint64_t end() const { return written_ + unwritten_count_; }
   [[nodiscard]] bool empty() const { return confirmed_ == end(); }
-  [[nodiscard]] std::uint64_t unwritten_count() const { return unwritten_count_; }
+  // Returns how many unconfirmed messages the next front would not find.
+  [[nodiscard]] std::uint64_t unsaved_count() const {
+    return unwritten_count_ + deleted_end_ - std::min(deleted_end_, confirmed_);
+  }
   // Returns the size of what read() has not returned yet.
   [[nodiscard]] std::uint64_t unread_bytes() const { return unread_bytes_ + unwritten_.size(); }
   [[nodiscard]] std::uint64_t file_bytes() const { return file_bytes_; }
@@ -66,6 +73,7 @@ class Journal {
   void advance(std::uint64_t bytes);
   void leave_read_segment();
   void remove_first_segment();
+  void check_folder();
   void sync();
 
   JournalRoot* root_;
@@ -81,12 +89,15 @@ class Journal {
   std::uint64_t written_ = 0;  // messages
   os::Descriptor write_file_;  // the last segment, while it takes further records
   std::string problem_;
+  std::uint64_t deleted_end_ = 0;  // Somebody has deleted the files of the messages before it.
+  bool is_adopted_ = false;
 
   std::size_t read_segment_ = 0;  // an index into `segments_`, or its size
   std::uint64_t read_offset_ = 0;
   os::Descriptor read_file_;
   std::uint64_t read_end_ = 0;  // the index after the last record that was read
   std::uint64_t unread_bytes_ = 0;
+  bool has_kept_damage_ = false;
 
   std::uint64_t synced_ = 0;  // messages, including those whose sync is under way
   std::uint64_t written_at_tick_ = 0;

@@ -1,8 +1,11 @@
 #include "servers/zeromq/journal/root.hpp"
 
+#include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <system_error>
 
 #include "base/os/sync.hpp"
@@ -41,7 +44,8 @@ std::vector<JournalRemains> JournalRoot::take_remains() {
   for (const std::filesystem::path& folder : JournalFolder::list(options_.dir)) {
     auto remains = JournalRemains::take(folder);
     if (!remains) {
-      problem_ = "the messages of a journal are not stored: " + remains.error().message;
+      problem_ = "the messages of a journal are not stored: " + remains.error().message +
+                 ". To give them up, move " + folder.string() + " away";
     } else if (*remains) {
       all.push_back(std::move(**remains));
     }
@@ -54,7 +58,7 @@ std::string JournalRoot::damage_problem() const {
   for (std::filesystem::directory_iterator each(options_.dir, error), end; !error && each != end;
        each.increment(error)) {
     if (!each->path().native().ends_with(kDamagedSuffix)) continue;
-    return "a file of the journal was damaged, and the messages in its damaged part are lost. "
+    return "a file of the journal was damaged or missing, and the messages in that part are lost. "
            "The others are stored. Check the disk, and then delete " +
            each->path().string();
   }
@@ -124,9 +128,10 @@ void JournalRoot::remove_file(std::filesystem::path file) {
 
 void JournalRoot::keep_damaged(const std::filesystem::path& segment, std::uint64_t id) {
   const std::string name = std::to_string(id) + "-" + segment.stem().string();
-  std::error_code exists_already;
-  std::filesystem::create_hard_link(segment, options_.dir / (name + std::string(kDamagedSuffix)),
-                                    exists_already);
+  const std::filesystem::path kept = options_.dir / (name + std::string(kDamagedSuffix));
+  if (::link(segment.c_str(), kept.c_str()) == 0 || errno == EEXIST) return;
+  ::mkdir(options_.dir.c_str(), 0700);
+  const os::Descriptor mark(::open(kept.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
 }
 
 void JournalRoot::release_folder(JournalFolder folder) {

@@ -50,7 +50,8 @@ class JournalRoot {
   void sync(std::uint64_t id, std::vector<std::filesystem::path> paths);
   [[nodiscard]] bool is_syncing(std::uint64_t id) const;
   void remove_file(std::filesystem::path file);
-  // Gives the segment a second name, under which it stays until a person deletes it.
+  // Gives the segment a second name, under which it stays until a person deletes it. If it is
+  // missing, an empty file gets that name.
   void keep_damaged(const std::filesystem::path& segment, std::uint64_t id);
   void release_folder(JournalFolder folder);
   void remove_folder(JournalFolder folder, std::function<void()> removed);

@@ -126,7 +126,7 @@ void Forwarder::skip_damage(std::uint64_t index) {
   tally_.warn("damage", "lost " + std::to_string(lost) +
                             " messages, because a file of the journal is damaged or missing");
   queue_.skip_to(index);
-  journal_.confirm(index);
+  journal_.give_up(index);
   const auto is_lost = [index](const auto& waiter) { return waiter.first < index; };
   if (std::erase_if(waiters_, is_lost) > 0) hooks_.lose_requests();
 }

@@ -2,12 +2,17 @@
 
 #include <algorithm>
 
+#include "base/logging/log.hpp"
+
 namespace paxledger::zeromq {
 namespace {
 
 constexpr Duration kJobsKeptWithoutSocket = std::chrono::seconds(1);
 constexpr Duration kPauseAfterLostQueue = std::chrono::milliseconds(500);
 constexpr Duration kCirclesRememberedFor = std::chrono::minutes(1);
+// Ordinary restarts are rarer, and a trial is shorter.
+constexpr Duration kEndsInRowWithin = std::chrono::minutes(3);
+constexpr std::uint64_t kEndsWarnedFrom = 6;
 constexpr std::uint64_t kJobsAheadMax = 2 * kv::kBatchMessagesMax;
 constexpr std::uint64_t kReadyBytesMax = std::uint64_t{4} << 20;
 
@@ -50,6 +55,11 @@ void PullPool::remove_ended(PullWorker& worker, const WorkerEnd& end) {
 
 void PullPool::note_end(const WorkerEnd& end, bool was_on_trial) {
   if (end.is_stuck) ++circles_;
+  const auto is_repeat = [](const JobSpan& span) { return span.strikes > 0; };
+  if (std::ranges::any_of(end.jobs.spans(), is_repeat)) {
+    ++ends_with_repeats_;
+    ended_at_ = services_.loop.now();
+  }
   if (end.is_stuck || was_on_trial) circled_at_ = services_.loop.now();
   repeats_.add(trials_.note_end(end, was_on_trial, services_.loop.now()).released);
   wake();
@@ -60,7 +70,7 @@ void PullPool::note_receipts(std::uint64_t count, std::uint64_t first_receipts,
   pace_ += count;
   progress_.received += first_receipts;
   progress_.finished.append(settled);
-  if (!settled.empty()) circles_ = 0;
+  if (!settled.empty()) circles_ = ends_with_repeats_ = 0;
   wake();
 }
 
@@ -142,7 +152,12 @@ void PullPool::run_trial() {
   }
   // A connection that has just been closed has not survived. Its role ends in this turn.
   if (on_trial_ != nullptr && !on_trial_->is_open()) return;
-  follow(trials_.advance(now));
+  Duration survival{};
+  if (trials_.wants_witness()) {
+    for (const PullWorker* const worker : rotation_.workers())
+      survival = std::max(survival, worker->survival());
+  }
+  follow(trials_.advance(now, survival));
   if (on_trial_ == nullptr) return;
 
   std::uint64_t sent = rotation_.deal_to(*on_trial_, trial_jobs_.loaded(), UINT64_MAX);
@@ -162,9 +177,9 @@ void PullPool::follow(const Trials::Orders& orders) {
   repeats_.add(orders.released);
   if (orders.dead.empty()) return;
   progress_.dead.append(orders.dead);
-  circles_ = 0;
-  tally_.warn("dead", "job " + std::to_string(orders.dead.spans().front().numbers.first.value()) +
-                          " is a dead letter, because each PULL worker that got it has ended");
+  circles_ = ends_with_repeats_ = 0;
+  logging::warn("{}: job {} is a dead letter, because each PULL worker that got it has ended",
+                entry_.label(), orders.dead.spans().front().numbers.first.value());
 }
 
 // The jobs that the connection has not got are suspects again.
@@ -184,6 +199,7 @@ void PullPool::tick() {
   const bool is_caught_up = !workers.empty() && on_trial_ == nullptr &&
                             std::ranges::none_of(workers, &PullWorker::awaits_receipt);
   if (is_caught_up && now - circled_at_ > kCirclesRememberedFor) circles_ = 0;
+  if (now - ended_at_ > kEndsInRowWithin) ends_with_repeats_ = 0;
 
   if (!workers.empty() || !absences_.empty()) served_at_ = now;
   if (now - served_at_ >= kJobsKeptWithoutSocket) give_back();
@@ -216,6 +232,12 @@ void PullPool::close() {
 
 void PullPool::add_to(EntryReport& report) const {
   report.circles = std::max(report.circles, circles_);
+  if (ends_with_repeats_ >= kEndsWarnedFrom) {
+    report.warnings.push_back(
+        "its PULL workers have ended " + std::to_string(ends_with_repeats_) +
+        " times in a row with the same jobs. The front tests whether one of those kills them, "
+        "which holds up each new worker for a while");
+  }
   if (rotation_.workers().empty() || !queue_) return;
   for (const std::string& problem : {repeats_.problem(), queue_->problem()}) {
     if (!problem.empty())

@@ -84,6 +84,9 @@ class PullPool {
   bool awaits_suspects_ = false;
   std::uint64_t circles_ = 0;
   Instant circled_at_;
+  // Connections that have ended with jobs of earlier ones, since a job was last settled.
+  std::uint64_t ends_with_repeats_ = 0;
+  Instant ended_at_;
 };
 
 }  // namespace paxledger::zeromq

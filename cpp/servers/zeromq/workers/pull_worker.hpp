@@ -33,6 +33,10 @@ class PullWorker final : public Role {
   // Returns whether its queue is certainly empty.
   [[nodiscard]] bool is_new() const { return !busy_since_ && !claimed_; }
   [[nodiscard]] bool awaits_receipt() const { return !unconfirmed_.empty() || large_job_; }
+  // Returns for how long it has had jobs.
+  [[nodiscard]] Duration survival() const {
+    return busy_since_ ? loop_.now() - *busy_since_ : Duration();
+  }
   void note_survived_trial();
   // The group has its jobs again.
   void note_given_back();

@@ -10,7 +10,8 @@ constexpr std::uint32_t kStrikesOfSuspectMax = 48;
 constexpr Duration kTrialLengthMin = std::chrono::milliseconds(500);
 // A trial holds a worker up, which is only worth it for long if workers get nothing done anyway.
 constexpr Duration kTrialLengthMax = std::chrono::seconds(10);
-constexpr Duration kStuckTrialLengthMax = std::chrono::minutes(10);
+constexpr Duration kStuckTrialLengthMax = std::chrono::minutes(1);
+constexpr Duration kIdleStepMax = std::chrono::seconds(5);
 constexpr Duration kStuckRememberedFor = std::chrono::hours(1);
 // Suspects wait for a new connection, and longer with each strike.
 constexpr Duration kWaitForEachStrike = std::chrono::seconds(1);
@@ -125,7 +126,8 @@ void Trials::begin(Instant now) {
   if (!accused_) {
     trial_ = {.until = now, .length = trial_length_};
   } else if (const Duration length = accused_->trial_length; accused_->ends < kEndsAloneMin) {
-    trial_ = {.until = now + 2 * accused_->ends * length, .length = length};
+    const Duration idle = length + accused_->ends * std::min(2 * length, kIdleStepMax);
+    trial_ = {.until = now + idle, .length = length};
   } else {
     trial_ = {.is_for_witness = true, .until = now, .length = 2 * length};
   }
@@ -140,11 +142,14 @@ void Trials::note_sent(Instant now) {
   trial_->until = now + trial_->length;
 }
 
-Trials::Orders Trials::advance(Instant now) {
+Trials::Orders Trials::advance(Instant now, Duration longest_survival) {
   if (!trial_) return {.released = now >= release_at_ ? release_suspects() : JobList()};
   if (now < trial_->until) return {};
   if (trial_->phase == Phase::watching) return end_trial_by_survival();
   if (trial_->phase == Phase::sending) {
+    // The other workers have all other jobs, so they are the witnesses.
+    if (trial_->is_for_witness && longest_survival >= trial_->length)
+      return end_trial_by_survival();
     // There is no witness, or the topic has dropped the suspects.
     trial_.reset();
     return {.released = acquit_suspects()};

@@ -10,9 +10,9 @@
 //     worker halves the jobs with the most strikes, until one is left.
 //  2. That job must end five connections in a row, alone. Each must first survive without any job,
 //     each for longer than the last. A worker that is restarted by the clock fails that.
-//  3. A last connection must survive another job, the *witness*. A worker that ends after any job,
-//  or
-//     when it is idle, fails that.
+//  3. A last connection must survive another job, the *witness*. If other connections have all the
+//     other jobs, one of them must have survived those. A worker that ends after any job, or when
+//     it is idle, fails that.
 //
 // Only then does the job become a dead letter. After a failure in step 2 or 3, the suspects lose
 // their strikes, and it takes twice as many to become one. No trial ever settles a job.
@@ -62,7 +62,8 @@ class Trials {
   [[nodiscard]] bool wants_witness() const;
   // Call it whenever the connection on trial has got jobs.
   void note_sent(Instant now);
-  [[nodiscard]] Orders advance(Instant now);
+  // `longest_survival` is the longest time for which a present connection has had jobs.
+  [[nodiscard]] Orders advance(Instant now, Duration longest_survival = {});
 
   [[nodiscard]] bool is_suspect(const JobSpan& span) const { return span.strikes >= strikes_max_; }
 
