@@ -38,7 +38,7 @@ JobNumbers store_pages(QueuePages& pages, std::map<std::string, std::string>& st
 }
 
 TEST(QueuePages, StoreExactlyTheirNumbersInFewKeys) {
-  std::mt19937_64 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the test must repeat
+  std::mt19937_64 random(1);  // NOLINT(bugprone-random-generator-seed): a test must repeat
   QueuePages pages;
   std::map<std::string, std::string> stored;
   JobNumbers expected;
@@ -149,7 +149,7 @@ TEST(Trials, BuryNoJobOfWorkersThatEndForOtherReasons) {
 }
 
 TEST(Trials, BuryNoJobOfWorkersThatAreKilledAtRandom) {
-  std::mt19937_64 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the test must repeat
+  std::mt19937_64 random(1);  // NOLINT(bugprone-random-generator-seed): a test must repeat
   for (const std::uint64_t longest_ms : {1000U, 4000U, 12'000U}) {
     QuietTopic topic(3);
     for (int i = 0; i < 500; ++i)

@@ -80,7 +80,7 @@ TEST(ReaderMemory, CountsASharedPageOnceAndLeavesTheLargestOut) {
 }
 
 TEST(NumberRuns, BehavesAsADeque) {
-  std::mt19937_64 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): a test must be repeatable
+  std::mt19937_64 random(1);  // NOLINT(bugprone-random-generator-seed): a test must repeat
   NumberRuns runs;
   std::deque<Revision> plain;
   for (int step = 0; step < 20'000; ++step) {

@@ -79,7 +79,7 @@ std::optional<TwoKeys> opened_keys(std::string_view bytes, const std::optional<K
   std::optional<std::string> plain = opened(bytes, key, nonce_prefix);
   if (!plain || plain->size() != 2 * Key::kBytes) return std::nullopt;
   const std::string_view both = *plain;
-  const TwoKeys keys{Key(both.substr(0, Key::kBytes)), Key(both.substr(Key::kBytes))};
+  TwoKeys keys{Key(both.substr(0, Key::kBytes)), Key(both.substr(Key::kBytes))};
   sodium_memzero(plain->data(), plain->size());
   return keys;
 }

@@ -35,7 +35,7 @@ Key Key::draw() {
 }
 
 std::optional<Key> Key::parse(const std::string& text) {
-  const Key key(net::key_bytes(text));
+  Key key(net::key_bytes(text));
   if (key == Key() || key.text() != text) return std::nullopt;
   return key;
 }
