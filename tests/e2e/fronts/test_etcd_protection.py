@@ -402,6 +402,7 @@ def test_a_front_that_cannot_record_authentication_serves_nobody(make_cluster, m
         front.arguments += ["--auth-record", str(cluster.root / "no/such/folder")]
     front.start()
     protect(first)
+    wait_until("it has tried to record it", lambda: problem in front.refusal("kv/range", key=KEY))
     assert_locked(front, problem)
     front.stop()
     front.start(wait=False)

@@ -179,11 +179,11 @@ void add_entry_options(Command& command, config::ZeromqEntryText& entry) {
   add("--resend", entry.resend, "After a reader has gone, send this many of its messages again")
       .shown_as("COUNT");
   add("--side", entry.side, "With `workers`, DEALER and ROUTER sockets get the requests");
-  add("--curve-secret", entry.curve_secret, "Use CURVE, with this secret key").shown_as("FILE");
+  add("--curve-secret", entry.curve_secret, "Use CURVE, with this secret key").path();
   add("--curve-clients", entry.curve_clients, "Admit the public keys in this file or folder")
-      .shown_as("PATH");
+      .path();
   add("--curve-server", entry.curve_server, "Be the CURVE client of the program with this key")
-      .shown_as("FILE");
+      .path();
   add("--curve-socket", entry.curve_socket, "The socket type of that program").shown_as("TYPE");
   add("--insecure", entry.insecure, "Allow an address off loopback, which has no authentication");
 }
