@@ -11,8 +11,8 @@
 //
 // A listed message is not finished, so the topic keeps it. But only later messages can release it,
 // so it does not count towards the budget, nor towards the messages that a group may hold. A queue
-// without its holder has *returned*: takes give its messages an `open/N` each, a thousand at a time.
-// They are no suspects.
+// without its holder has *returned*: takes give its messages an `open/N` each, a thousand at a
+// time. They are no suspects.
 #pragma once
 
 #include <span>

@@ -74,7 +74,8 @@ std::vector<kv::NumberRange> unfinished_in(const kv::GroupKeys& keys, const kv::
   if (kv::is_queue_page(entry.key)) return kv::ranges_of_queue_page(entry);
   if (entry.key.starts_with(keys.range_prefix())) return {kv::numbers_of_range(entry)};
   const Revision number = kv::number_in(entry.key);
-  for (const std::string& prefix : {keys.open_prefix(), keys.held_prefix(), keys.delayed_prefix(), keys.dead_prefix()}) {
+  for (const std::string& prefix :
+       {keys.open_prefix(), keys.held_prefix(), keys.delayed_prefix(), keys.dead_prefix()}) {
     if (entry.key.starts_with(prefix)) return {{number, number}};
   }
   return {};
