@@ -61,7 +61,7 @@ fuzz_unit(configuration network/config/* network/net/* network/net/addresses/add
 fuzz_unit(text base/json/* cmdline/terminal/* operations/importer/* undo/value_diff/*)
 fuzz_unit(zmtp servers/zeromq/zmtp/* servers/zeromq/curve/* servers/zeromq/sockets/output*
           servers/zeromq/sockets/session)
-fuzz_unit(journal servers/zeromq/journal/*)
+fuzz_unit(journal servers/zeromq/journal/* base/watchdog/*)
 fuzz_unit(kube core/kubernetes/* cmdline/arguments/words undo/kube/objects/kinds undo/kube/objects/manifest
           undo/kube/objects/rules undo/kube/objects/served_version undo/kube/plans/services)
 fuzz_unit(commands tools/cli/history/export_file tools/cli/history/block_view tools/cli/keys/transaction_json
