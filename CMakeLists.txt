@@ -38,9 +38,9 @@ if(NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER env GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
   find_program(CCACHE ccache)
   if(CCACHE)
-    # With the first setting, a miss costs no run of the preprocessor. Without the second, ccache stores nothing that
-    # was compiled with a precompiled header.
-    list(APPEND CMAKE_CXX_COMPILER_LAUNCHER CCACHE_DEPEND=1
+    # With the first setting, all clones and worktrees share what was compiled. Without the second, ccache stores nothing
+    # that was compiled with a precompiled header.
+    list(APPEND CMAKE_CXX_COMPILER_LAUNCHER CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}
          CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
   endif()
 endif()

@@ -36,6 +36,8 @@ elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # Without this, Clang refuses a precompiled header that comes from ccache.
   target_compile_options(paxledger_options INTERFACE "SHELL:-Xclang -fno-pch-timestamp")
 endif()
+# No program contains the path of the clone that has built it.
+target_compile_options(paxledger_options INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 # Bounds of spans, vectors and optionals are checked in release builds as well: assertions stay on.
 target_compile_definitions(paxledger_options INTERFACE _GLIBCXX_ASSERTIONS)
 

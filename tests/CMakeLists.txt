@@ -1,6 +1,6 @@
 # Tests in C++: one program per module from tests/unit/<module>/*.cpp, and one for the scenarios.
 # Each program is one ctest test with the label of its layer; the modules with threads carry the
-# label `threads` too, which is what ThreadSanitizer runs.
+# label `threads` too, which is what ThreadSanitizer runs. They run at the top of the repository, where they read their samples.
 find_package(GTest 1.12 REQUIRED)
 
 set(seconds_max 600)
@@ -28,7 +28,6 @@ function(paxledger_test_program name)
   endif()
   target_link_libraries(${name} PRIVATE paxledger_options ${ARG_LIBS} GTest::gmock_main)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-  target_compile_definitions(${name} PRIVATE PAXLEDGER_TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1 --gtest_output=xml:${reports}/${name}.xml
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})

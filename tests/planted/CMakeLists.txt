@@ -71,7 +71,6 @@ if(NOT DEFINED SKBUILD)
     add_executable(planted_scenarios scenarios.cpp ${scenarios})
     target_link_libraries(planted_scenarios PRIVATE planted_client GTest::gtest)
     target_include_directories(planted_scenarios PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-    target_compile_definitions(planted_scenarios PRIVATE PAXLEDGER_TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
     target_compile_options(planted_scenarios PRIVATE -O0)
     add_dependencies(planted_sim planted_scenarios)  # run.py needs both
   endif()

@@ -71,8 +71,9 @@ def catch_in_test(program: Path, number: int, test: str) -> Catch:
     """Demands that a scenario test passes without the bug, and fails with it."""
 
     def passes(bug: int) -> bool:
-        command = [str(program.with_name("planted_scenarios")), str(bug), f"--gtest_filter={test}"]
-        return subprocess.run(command, capture_output=True, check=False).returncode == 0
+        scenarios = program.resolve().with_name("planted_scenarios")
+        command = [str(scenarios), str(bug), f"--gtest_filter={test}"]
+        return subprocess.run(command, cwd=ROOT, capture_output=True, check=False).returncode == 0
 
     if not passes(0):
         raise Escaped(f"{test} fails without the bug")

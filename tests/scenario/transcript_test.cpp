@@ -18,7 +18,7 @@ namespace paxledger::sim {
 namespace {
 
 std::filesystem::path folder() {
-  return std::filesystem::path(PAXLEDGER_TESTS_DIR) / "scenario";
+  return "tests/scenario";
 }
 
 std::vector<std::string> transcripts() {

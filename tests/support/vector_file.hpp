@@ -18,7 +18,7 @@ namespace paxledger::test {
 using Vectors = nlohmann::ordered_json;
 
 inline void expect_vectors(const std::string& name, const Vectors& made) {
-  const std::string path = std::string(PAXLEDGER_TESTS_DIR) + "/vectors/" + name + ".json";
+  const std::string path = "tests/vectors/" + name + ".json";
   const std::string text = made.dump(1) + "\n";
   if (std::getenv("PAXLEDGER_REWRITE_VECTORS") != nullptr) {
     std::ofstream file(path, std::ios::binary);

@@ -37,7 +37,7 @@ class ProofVectors : public testing::Test {
     return accepted && valid;
   }
 
-  const Json file_ = Json::parse(std::ifstream(PAXLEDGER_TESTS_DIR "/vectors/proofs.json"));
+  const Json file_ = Json::parse(std::ifstream("tests/vectors/proofs.json"));
 };
 
 TEST_F(ProofVectors, Ranges) {

@@ -16,7 +16,7 @@ namespace paxledger::sim {
 namespace {
 
 std::filesystem::path folder() {
-  return std::filesystem::path(PAXLEDGER_TESTS_DIR) / "sim" / "cases";
+  return "tests/sim/cases";
 }
 
 std::string text_of(const std::filesystem::path& path) {

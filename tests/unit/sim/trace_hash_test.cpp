@@ -34,7 +34,7 @@ std::string table() {
 }
 
 TEST(TraceHash, IsTheSameInEveryBuild) {
-  const auto path = std::filesystem::path(PAXLEDGER_TESTS_DIR) / "sim" / "trace_hashes.txt";
+  const std::filesystem::path path = "tests/sim/trace_hashes.txt";
   const std::string actual = table();
   if (std::getenv("PAXLEDGER_REWRITE") != nullptr) {
     std::ofstream(path) << actual;
