@@ -182,6 +182,13 @@ class RawPeer:
                 if not flags & 1:
                     return frames
 
+    def answer_ping(self) -> None:
+        """Gives a receipt for the last message, which must have a PING behind it."""
+        while (body := self.next_frame()[1]).startswith(b"\x03PAD"):
+            pass
+        assert body.startswith(b"\x04PING")
+        self.command(b"PONG", body.removeprefix(b"\x04PING\0\0"))
+
     def wait_closed(self) -> None:
         with contextlib.suppress(ConnectionResetError):
             self.file.read()

@@ -141,7 +141,7 @@ def test_a_worker_with_heartbeats_that_hangs_up_with_a_full_queue_keeps_it(bus):
         worker.command(b"PING", b"\0\0")
         topic.publish_many(numbered(30))
         assert [worker.receive()[0] for _ in range(30)] == numbered(30)
-        worker.command(b"PONG", worker.next_frame()[1].removeprefix(b"\x04PING\0\0"))
+        worker.answer_ping()
         wait_received(front)
         topic.publish_many(numbered(20, start=30))
     worker.receive()

@@ -192,7 +192,7 @@ def test_after_a_crash_a_subscriber_continues_behind_its_last_receipt(bus):
     assert reader.receive() == [b"confirmed"]
     key = f"{front.topic}#subscriber/archive".encode()
     before = bus.cluster.client().get(key).value
-    reader.command(b"PONG", reader.next_frame()[1].removeprefix(b"\x04PING\0\0"))
+    reader.answer_ping()
     client = bus.cluster.client()
     wait_until("the place is stored", lambda: client.get(key).value != before)
     pusher.send(b"unconfirmed")
@@ -212,7 +212,7 @@ def test_resend_repeats_what_a_reader_may_have_had_in_its_queue(bus, entry):
     if kind == zmq.SUB:
         reader.send(b"\x01")
     assert [reader.receive()[0] for _ in range(100)] == numbered(100)
-    reader.command(b"PONG", reader.next_frame()[1].removeprefix(b"\x04PING\0\0"))
+    reader.answer_ping()
     reader.close()
     assert receive(bus.connect(kind, front.address, **options), 12) == numbered(12, start=88)
 

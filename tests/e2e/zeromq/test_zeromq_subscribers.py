@@ -46,19 +46,6 @@ def raw_reader(bus: Bus, front: Front, prefix: bytes = b"", **options: int) -> R
     return reader
 
 
-def take_with_receipts(reader: RawPeer, count: int) -> list[bytes]:
-    """Act as libzmq does while its queue has room. Each message must have a PING behind it."""
-    taken: list[bytes] = []
-    while True:
-        flags, body = reader.next_frame()
-        if not flags & 4:
-            taken.append(body)
-        elif body.startswith(b"\x04PING"):
-            reader.command(b"PONG", body[7:])
-            if len(taken) == count:
-                return taken
-
-
 def test_by_default_a_reader_that_ends_gets_its_queue_again(bus: Bus) -> None:
     front = start_with(bus, numbered(1500))
     reader = bus.subscribe(front)
@@ -157,11 +144,12 @@ def test_messages_that_may_come_again_never_fill_the_topic_and_still_do(
 
 
 def hang_up_while_stalled(bus: Bus, front: Front) -> None:
-    """Take 30 messages with heartbeats, and end the connection with further ones unread."""
+    """Take 32 messages with heartbeats, and end the connection with further ones unread."""
     reader = raw_reader(bus, front)
     reader.command(b"PING", b"\0\0")
-    assert take_with_receipts(reader, 30) == numbered(30)
-    wait_lag(front, 20)
+    assert [reader.receive()[0] for _ in range(32)] == numbered(32)
+    reader.answer_ping()
+    wait_lag(front, 18)
     reader.close()
 
 
@@ -171,7 +159,7 @@ def test_a_socket_that_returns_with_a_full_queue_continues_from_its_receipt(bus:
     reader = raw_reader(bus, front)
     following = (reader.receive()[0] for _ in itertools.count())
     after_probe = itertools.dropwhile(lambda message: message == b"0", following)
-    assert list(itertools.islice(after_probe, 20)) == numbered(20, start=30)
+    assert list(itertools.islice(after_probe, 18)) == numbered(18, start=32)
     end(front, reader)
     assert bus.subscribe(front).recv() == b"0"
 

@@ -153,11 +153,13 @@ TEST(Receipts, SettleOnlyWhatAPongHasConfirmedLessTheResendAndTwo) {
   EXPECT_EQ(receipts.unconfirmed(), 5U);
 }
 
-TEST(Receipts, AskAfterEachOfTheFirstMessagesAndThenWhereAQueueIsFull) {
+TEST(Receipts, AskOftenAtFirstAndThenWhereAQueueIsFull) {
   Receipts receipts(1000);
-  receipts.note_sent(99);
-  EXPECT_EQ(receipts.until_ping(), 1U);
-  receipts.note_sent(831);
+  for (const std::uint64_t distance : {1U, 1U, 2U, 4U, 8U, 16U, 32U, 36U, 100U}) {
+    EXPECT_EQ(receipts.until_ping(), distance);
+    receipts.note_sent(distance);
+  }
+  receipts.note_sent(730);
   EXPECT_EQ(receipts.until_ping(), 70U);
 
   Receipts of_small_queue(5);

@@ -1,6 +1,7 @@
 #include "servers/zeromq/logic/receipts.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "base/bytes.hpp"
@@ -25,15 +26,16 @@ std::uint64_t ping_interval_for(std::uint64_t resend) {
 Receipts::Receipts(std::uint64_t resend, std::uint64_t tag)
     : tag_(tag),
       held_back_(resend == 0 ? 0 : resend + 2),
-      ping_interval_(ping_interval_for(resend)),
-      single_pings_(ping_interval_) {}
+      ping_interval_(ping_interval_for(resend)) {}
 
 // --- PING and PONG ------------------------------------------------------------------------------
 
-// Each of the first messages gets a PING, so that even the shortest connection makes progress.
+// The first PINGs follow message 1, 2, 4, and so on, so that even the shortest connection makes
+// progress.
 std::uint64_t Receipts::until_ping() const {
   if (sent_ < single_pings_) return 1;
-  return ping_interval_ - (inherited_.total + sent_) % ping_interval_;
+  const std::uint64_t regular = ping_interval_ - (inherited_.total + sent_) % ping_interval_;
+  return sent_ < ping_interval_ ? std::min(regular, std::bit_ceil(sent_ + 1) - sent_) : regular;
 }
 
 std::string Receipts::take_ping() {
@@ -97,7 +99,7 @@ void Receipts::inherit(const Kept& kept, bool has_queue_per_connection) {
             "inherited messages are settled before the others");
   inherited_ = kept;
   // It will probably hang up again within one queue. With exact receipts, nothing then comes twice.
-  single_pings_ = std::max(single_pings_, held_back_);
+  single_pings_ = held_back_;
   if (has_queue_per_connection) settles_from_ = 2 * held_back_;
 }
 

@@ -34,6 +34,8 @@ class Receipts {
   void note_sent(std::uint64_t count) { sent_ += count; }
   // Returns the context of a PING if messages were sent since the last one, and else nothing.
   [[nodiscard]] std::string take_ping();
+  [[nodiscard]] bool awaits_pong() const { return received_ < asked_; }
+  [[nodiscard]] bool needs_ping() const { return asked_ < sent_; }
   // Returns false for a PONG that answers none of those PINGs.
   bool on_pong(std::string_view context);
 
@@ -77,7 +79,7 @@ class Receipts {
   std::uint64_t ping_interval_;
 
   // These count the messages of this connection.
-  std::uint64_t single_pings_;  // the first messages, each of which gets a PING
+  std::uint64_t single_pings_ = 0;  // the first messages, each of which gets a PING
   std::uint64_t sent_ = 0;
   std::uint64_t asked_ = 0;
   std::uint64_t confirmed_ = 0;

@@ -79,6 +79,8 @@ class Connection final : private net::Loop::Watcher {
   [[nodiscard]] bool is_open() const { return socket_.is_open(); }
   [[nodiscard]] bool can_write() const { return is_open() && can_write_; }
   [[nodiscard]] std::size_t output_bytes() const { return output_.size(); }
+  // Returns whether send_part() has begun a message, so that nothing else may be written.
+  [[nodiscard]] bool is_sending_parts() const { return output_.is_inside_message(); }
   // Returns what has arrived of an unfinished message.
   [[nodiscard]] std::size_t input_bytes() const { return session_.decoder().held_bytes(); }
   [[nodiscard]] std::size_t held_bytes() const;

@@ -11,6 +11,9 @@ namespace {
 constexpr std::uint64_t kLibraryBufferBytes = std::uint64_t{16} << 10;
 constexpr std::uint64_t kRemoteBufferBytes = 10'000'000;  // of the kernel of another machine
 constexpr std::uint64_t kPingBytes = 21;
+// From this size on, a batch gets its PING at once, because the padding adds little.
+constexpr std::uint64_t kLoneBatchBytesMax = std::uint64_t{64} << 10;
+constexpr Duration kPauseBeforeLonePing = std::chrono::milliseconds(5);
 
 constexpr Duration kLookPauseMin = std::chrono::milliseconds(1);
 constexpr Duration kLookPauseMax = std::chrono::milliseconds(100);
@@ -55,14 +58,42 @@ std::uint64_t SocketReceipts::room() const {
 void SocketReceipts::note_sent(std::uint64_t count, std::uint64_t bytes) {
   const bool is_ping_due = count >= counts_.until_ping();
   counts_.note_sent(count);
+  unasked_bytes_ += bytes;
+  sent_at_ = loop_.now();
   if (returned_ == Return::probing) probe_bytes_ = bytes;
   if (needs_kernel()) counts_.note_bytes(bytes);
-  if (is_ping_due) ask();
+  if (is_ping_due) ping();
+}
+
+// With heartbeats, libzmq aborts at its own PING anyway. Other libraries speak ZMTP 3.0.
+bool SocketReceipts::is_endangered_by_pings() const {
+  return connection_.peer().has_commands && !connection_.has_heartbeats() &&
+         returned_ == Return::other_socket;
 }
 
 void SocketReceipts::ask() {
+  if (!is_endangered_by_pings() || unasked_bytes_ >= kLoneBatchBytesMax) return ping();
+  ping_alone();
+}
+
+void SocketReceipts::ping() {
+  if (counts_.needs_ping() && is_endangered_by_pings()) zmtp::append_padding(connection_.out());
+  write_ping();
+}
+
+// A socket that owes a PONG may be stalled, and would later read all that has come meanwhile.
+// With `resend: 0` there is no pause, because a program that ends within it would get repeats.
+void SocketReceipts::ping_alone() {
+  if (!counts_.needs_ping() || counts_.awaits_pong() || connection_.is_sending_parts()) return;
+  const Duration left = sent_at_ + kPauseBeforeLonePing - loop_.now();
+  if (!holds_back() || left <= Duration::zero()) return write_ping();
+  if (!ping_timer_.is_pending()) ping_timer_ = loop_.after(left, [this] { ping_alone(); });
+}
+
+void SocketReceipts::write_ping() {
   const std::string context = counts_.take_ping();
   if (!context.empty() && takes_pings()) zmtp::append_ping(connection_.out(), context);
+  unasked_bytes_ = 0;
   look_soon();
 }
 
@@ -70,6 +101,7 @@ void SocketReceipts::on_pong(std::string_view context) {
   if (!counts_.on_pong(context)) return;
   has_ponged_ = true;
   if (returned_ == Return::probing) returned_ = Return::other_socket;
+  ping_alone();
   changed_();
 }
 

@@ -1,6 +1,10 @@
 // Gets the receipts (logic/receipts.hpp) of one SUB or PULL socket: it sends the PINGs, or asks the
 // kernel for a peer that has none.
 //
+// If the connection is reset while the queue is full, libzmq aborts the program at the next PING
+// that it has already read. So it must never read a PING together with the message at which it
+// stalls. A PING therefore comes alone, after a pause, or else behind *padding*.
+//
 // It also recognizes a socket that *returns*. libzmq reads nothing while its queue is full, so with
 // heartbeats it hangs up, keeps its queue, and connects again. Sending that queue again each time
 // would keep a slow reader from ever advancing. But a new socket has lost the queue, and looks the
@@ -46,7 +50,7 @@ class SocketReceipts {
   [[nodiscard]] std::uint64_t room() const;
   // Call it after writing messages to the connection, with their size in ZMTP.
   void note_sent(std::uint64_t count, std::uint64_t bytes);
-  // Asks for a receipt for all that was sent. Call it at the end of a batch.
+  // Asks for a receipt for all that was sent, now or soon. Call it at the end of a batch.
   void ask();
   void on_pong(std::string_view context);
   void on_acknowledgement();
@@ -69,6 +73,10 @@ class SocketReceipts {
 
  private:
   [[nodiscard]] bool takes_pings() const;
+  [[nodiscard]] bool is_endangered_by_pings() const;
+  void ping();
+  void ping_alone();
+  void write_ping();
   [[nodiscard]] bool needs_kernel() const;
   [[nodiscard]] bool needs_look() const;
   void look_soon();
@@ -84,6 +92,9 @@ class SocketReceipts {
 
   Receipts counts_;
   bool has_ponged_ = false;
+  std::uint64_t unasked_bytes_ = 0;
+  Instant sent_at_;
+  net::Timer ping_timer_;
   net::Timer look_timer_;
   Duration look_pause_;
 

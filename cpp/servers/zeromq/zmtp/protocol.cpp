@@ -128,4 +128,11 @@ void append_pong(std::string& out, std::string_view context) {
   append_command(out, "PONG", context);
 }
 
+// libzmq reads 8 KiB at once. Each command stays below a ZMQ_MAXMSGSIZE of 1,000, also with CURVE.
+void append_padding(std::string& out) {
+  constexpr int kCommands = 9;
+  static constexpr std::array<char, 900> kZeros{};
+  for (int i = 0; i < kCommands; ++i) append_command(out, "PAD", {kZeros.data(), kZeros.size()});
+}
+
 }  // namespace paxledger::zmtp

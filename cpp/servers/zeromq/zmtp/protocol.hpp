@@ -80,5 +80,7 @@ void append_cancel(std::string& out, std::string_view prefix, bool as_command);
 // Precondition of both: the context has at most kContextBytesMax, and the peer speaks version 3.1.
 void append_ping(std::string& out, std::string_view context);
 void append_pong(std::string& out, std::string_view context);
+// Appends commands that libzmq ignores, with more bytes than it reads at once.
+void append_padding(std::string& out);
 
 }  // namespace paxledger::zmtp
