@@ -96,6 +96,9 @@ Async<Result<void>> Backend::begin(bool is_local) {
     if (!raised.ok()) co_return raised.error();
   }
   if (!rules_) CO_RETURN_IF_ERROR(co_await load_rules(is_local));
+  // Another request may be saving the record. The thread for files runs its work in order.
+  const std::function<bool()> nothing = [] { return true; };
+  if (savings_ > 0) co_await off_loop(nothing);
   co_return check_protection(rules_->settings());
 }
 
@@ -131,7 +134,9 @@ Async<Result<void>> Backend::load_rules(bool is_local) {
     const auto saving =
         auth_record_.note(client_->options().cluster.value_or(ClusterId()), *rules_);
     if (saving) {
+      ++savings_;
       const bool is_safe = co_await off_loop(saving);
+      --savings_;
       auth_record_.end_saving(is_safe);
     }
     co_return {};

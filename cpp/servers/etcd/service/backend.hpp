@@ -129,6 +129,7 @@ class Backend {
   std::string own_mark_;
   bool requires_auth_;
   AuthRecord auth_record_;
+  int savings_ = 0;  // of that record, which are under way
   std::shared_ptr<const Rules> rules_;
   Memory memory_;
   std::atomic<std::size_t> arrived_bytes_ = 0;  // of reads that wait for the loop
