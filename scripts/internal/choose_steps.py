@@ -1,6 +1,6 @@
-"""Prints which of the four costly steps of scripts/test CI runs at this commit.
+"""Prints which of the costly steps of scripts/test CI runs at this commit.
 
-A step runs if one of its folders has changed, and otherwise at one commit in four. The changes
+A step runs if one of its folders has changed, and otherwise when it has its turn. The changes
 are those since the commit in PAXLEDGER_SINCE. Without that, they are those of the day before HEAD,
 so that the choice depends on the commit alone. If the clone lacks that history, all steps run.
 
@@ -15,6 +15,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+SIMULATED = (
+    "cpp/base cpp/core cpp/disk cpp/client cpp/network/wire cpp/servers/node/service cpp/sim"
+)
+ALL_CODE = ". :!.ci :!*.md"
 FOLDERS = {
     "parsers": "tests/fuzz scripts/fuzz cpp/network cpp/etcd/api cpp/servers/etcd/server "
     "cpp/core/kubernetes cpp/operations/importer cpp/operations/backup/files "
@@ -26,6 +30,12 @@ FOLDERS = {
     "incident": "tests/etcd scripts/install-kubernetes cpp/etcd cpp/servers/etcd "
     "cpp/core/kubernetes cpp/undo/kube cpp/tools/cli/kube scripts/demo scripts/down "
     "scripts/internal/kube_demo",
+    "more_seeds": SIMULATED,
+    "planted_quick": f"{SIMULATED} tests/planted scripts/internal/plant.py",
+    "python_package": ALL_CODE,
+    "python_docs": ". :!.ci",
+    "python_e2e": ALL_CODE,
+    "python_rest": ALL_CODE,
 }
 DAY_SECONDS = 24 * 60 * 60
 RECORD = Path(".ci/passed")

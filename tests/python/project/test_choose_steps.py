@@ -8,7 +8,7 @@ import pytest
 import choose_steps
 from cluster import ROOT
 
-ALL = ["parsers", "upgrade", "browser", "incident"]
+ALL = list(choose_steps.FOLDERS)
 
 
 @pytest.fixture
@@ -31,30 +31,42 @@ def commit(tmp_path, monkeypatch):
     return commit
 
 
-def choices_of_four_commits(commit, day):
+def choices_of_a_round(commit, day):
     choices = []
-    for _ in range(4):
-        commit("README.md", day)
+    for _ in ALL:
+        commit(".ci/linted", day)
         choices.append(choose_steps.choose())
     return choices
 
 
 def test_without_a_change_the_steps_take_turns(commit):
     commit("cpp/tools/console/page.cpp", day=1)
-    assert sorted(choices_of_four_commits(commit, day=5)) == sorted([step] for step in ALL)
+    assert sorted(choices_of_a_round(commit, day=5)) == sorted([step] for step in ALL)
 
 
 def test_a_change_of_the_last_day_chooses_its_step(commit):
     commit("README.md", day=1)
     commit("cpp/tools/console/page.cpp", day=5)
-    assert all("browser" in steps for steps in choices_of_four_commits(commit, day=5))
+    assert all("browser" in steps for steps in choices_of_a_round(commit, day=5))
+
+
+def test_a_change_of_code_chooses_all_tests_with_processes_and_one_of_a_page_its_examples(commit):
+    commit("README.md", day=1)
+    commit("docs/guide/tutorial.md", day=5)
+    choices = choices_of_a_round(commit, day=5)
+    assert all("python_docs" in steps for steps in choices)
+    assert sum("python_e2e" in steps for steps in choices) == 1
+
+    commit("bindings/module.cpp", day=5)
+    with_processes = {step for step in ALL if step.startswith("python_")}
+    assert all(with_processes <= set(steps) for steps in choices_of_a_round(commit, day=5))
 
 
 def test_a_named_commit_replaces_the_day(commit, monkeypatch):
     commit("README.md", day=1)
     monkeypatch.setenv("PAXLEDGER_SINCE", choose_steps.git("rev-parse", "HEAD"))
     commit("tests/fuzz/target.cpp", day=2)
-    assert all("parsers" in steps for steps in choices_of_four_commits(commit, day=9))
+    assert all("parsers" in steps for steps in choices_of_a_round(commit, day=9))
 
 
 def test_a_step_that_has_passed_runs_again_only_after_a_further_change(commit, monkeypatch):
@@ -67,15 +79,15 @@ def test_a_step_that_has_passed_runs_again_only_after_a_further_change(commit, m
         head = choose_steps.git("rev-parse", "HEAD")
         (choose_steps.RESULTS / step / "result").write_text(f"{verdict} 1 {head}\n")
     choose_steps.record()
-    choices = choices_of_four_commits(commit, day=5)
+    choices = choices_of_a_round(commit, day=5)
     assert sum("browser" in steps for steps in choices) == 1
     assert all("parsers" in steps for steps in choices)
 
     with monkeypatch.context() as judging:
         judging.setenv("PAXLEDGER_SINCE", before)
-        assert all("browser" in steps for steps in choices_of_four_commits(commit, day=5))
+        assert all("browser" in steps for steps in choices_of_a_round(commit, day=5))
     commit("cpp/tools/console/page.cpp", day=5)
-    assert all("browser" in steps for steps in choices_of_four_commits(commit, day=5))
+    assert all("browser" in steps for steps in choices_of_a_round(commit, day=5))
 
 
 @pytest.mark.parametrize("since", ["", "0" * 40])
@@ -87,4 +99,5 @@ def test_all_steps_run_if_the_history_is_missing(commit, monkeypatch, since):
 
 def test_all_folders_exist():
     folders = " ".join(choose_steps.FOLDERS.values()).split()
-    assert [folder for folder in folders if not (ROOT / folder).exists()] == []
+    included = [folder for folder in folders if not folder.startswith(":!")]
+    assert [folder for folder in included if not (ROOT / folder).exists()] == []

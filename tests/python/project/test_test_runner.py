@@ -71,7 +71,7 @@ def test_the_help_lists_each_step_with_the_suite_that_runs_it(tree):
 
 
 def test_an_unknown_step_is_refused_before_any_step_runs(tree):
-    assert tree.run("slow", "unit")[2] == ["slow", "unit"]
+    assert tree.run("python", "unit")[2] == ["python", "unit"]
     assert tree.run("unit", "units") == (2, "", [])
 
 
