@@ -46,83 +46,83 @@ validation:
   anchors: warn
   omitted_files: warn
 nav:
-  - Start:
+  - Manual:
       - README.md
-      - guide/tutorial.md
-      - guide/install.md
-      - guide/concepts.md
-      - guide/cluster-file.md
-      - guide/command-line.md
-      - guide/console.md
-      - guide/history.md
-      - guarantees.md
-  - Program:
-      - guide/python.md
-      - guide/cpp.md
-      - guide/transactions.md
-      - guide/coordination.md
-      - guide/queues.md
-      - guide/zeromq.md
-      - guide/celery.md
-      - guide/tamper-evidence.md
-      - Python API:
-          - python/client.md
-          - python/experiments.md
-          - python/simulation.md
-  - Experiment:
-      - guide/experiments.md
-      - guide/tracing.md
-      - guide/testing.md
-  - etcd:
+      - Start:
+          - guide/install.md
+          - guide/tutorial.md
+          - guide/queues.md
+          - guide/zeromq.md
+          - guide/python.md
+          - guide/experiments.md
+      - Program:
+          - guide/concepts.md
+          - guide/transactions.md
+          - guide/coordination.md
+          - guide/history.md
+          - guide/tamper-evidence.md
+          - guide/celery.md
+          - guide/cpp.md
+          - guide/command-line.md
+          - guide/console.md
+          - guide/tracing.md
+          - guide/testing.md
+      - Operate:
+          - guide/cluster-file.md
+          - guide/machines.md
+          - guide/compose.md
+          - guide/kubernetes.md
+          - guide/backup.md
+          - guide/security.md
+          - guide/upgrade.md
+          - guide/troubleshooting.md
+      - Reference:
+          - guarantees.md
+          - Python API:
+              - python/client.md
+              - python/experiments.md
+              - python/simulation.md
+          - Messages:
+              - reference/delivery.md
+              - reference/topics.md
+              - reference/zeromq.md
+              - reference/zeromq-readers.md
+              - reference/celery.md
+          - Keys and clients:
+              - reference/clients.md
+              - reference/commands.md
+              - reference/history.md
+              - reference/readable-values.md
+              - reference/import.md
+          - Experiments:
+              - reference/result-format.md
+              - reference/checks.md
+          - Operation:
+              - reference/configuration.md
+              - reference/memory.md
+              - reference/http.md
+              - reference/backup.md
+              - reference/recovery.md
+              - reference/security.md
+      - Releases and figures:
+          - changelog.md
+          - old-releases.md
+          - tested.md
+          - benchmarks.md
+  - etcd and Kubernetes:
       - guide/mirror.md
       - guide/kubernetes-undo.md
       - guide/etcd.md
-  - Operate:
-      - guide/machines.md
-      - guide/compose.md
-      - guide/kubernetes.md
-      - guide/backup.md
-      - guide/security.md
-      - guide/upgrade.md
-      - guide/troubleshooting.md
-  - Reference:
-      - Start:
-          - reference/configuration.md
-          - reference/commands.md
-          - reference/history.md
-          - reference/readable-values.md
-          - reference/import.md
-      - Program:
-          - reference/clients.md
-          - reference/delivery.md
-          - reference/topics.md
-          - reference/zeromq.md
-          - reference/zeromq-readers.md
-          - reference/celery.md
-      - Experiment:
-          - reference/result-format.md
-          - reference/checks.md
-      - etcd:
+      - Reference:
           - reference/mirror.md
           - reference/kubernetes-undo.md
           - reference/etcd.md
-      - Operate:
-          - reference/memory.md
-          - reference/http.md
-          - reference/backup.md
-          - reference/recovery.md
-          - reference/security.md
-  - Releases and figures:
-      - changelog.md
-      - old-releases.md
-      - tested.md
-      - benchmarks.md
-      - benchmark-methods.md
-  - Internals:
+  - For developers:
       - internals/architecture.md
       - internals/performance.md
       - internals/upkeep.md
       - contributing.md
+      - benchmark-methods.md
       - Tests:
           - internals/simulation.md
           - internals/exploration.md
