@@ -59,7 +59,7 @@ def test_grpc_answers_are_those_of_etcd(server, connect):
     differences = []
     for name, request, expected in transcript("etcd_grpc.txt"):
         method = name.split("#")[0]
-        if not REAL_ETCD:  # a difference in the table of docs/guide/etcd.md
+        if not REAL_ETCD:  # a difference in the table of docs/reference/etcd.md
             expected = [line.replace("TTL: 9000000000", f"TTL: {YEAR}") for line in expected]
         if method in STREAMS:
             stream = streams[name] = streams.get(name) or connection.open(method)
