@@ -54,10 +54,11 @@ bool is_valid_ack(const Append::Acknowledgement& ack) {
          Settle{{ack.group, {}}}.is_of_group();
 }
 
-std::vector<Publication> publications_of(const std::vector<Section>& sections) {
+std::vector<Publication> publications_of(const std::vector<Section>& sections,
+                                         std::size_t count_max = SIZE_MAX) {
   std::vector<Publication> all;
   for (const Section& each : sections) {
-    for (ByteReader in(each.values); !in.empty();)
+    for (ByteReader in(each.values); !in.empty() && all.size() < count_max;)
       all.push_back(
           {each.list, in.varint_sized(), each.delay_ms, each.id, each.id_ms, each.is_large});
   }
@@ -160,7 +161,8 @@ Result<void> Append::check() const {
 
 std::string Append::text(const TextContext& context) const {
   const Parts all = parts();
-  std::string text = text_of_publishing(all.transaction, publications_of(all.sections), context);
+  const std::vector<Publication> shown = publications_of(all.sections, context.items_max);
+  std::string text = text_of_publishing(all.transaction, shown, all.count, context);
   for (std::size_t i = 0; i < std::min(all.acks.size(), context.items_max); ++i) {
     std::string list;
     all.acks[i].settlement.append_to(list);

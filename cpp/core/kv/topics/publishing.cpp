@@ -51,15 +51,15 @@ Result<void> check_publishing_transaction(std::string_view transaction,
 }
 
 std::string text_of_publishing(std::string_view transaction,
-                               const std::vector<Publication>& messages,
+                               const std::vector<Publication>& messages, std::size_t count,
                                const TextContext& context) {
   std::string text = transaction.empty() ? "" : Transaction{transaction}.text(context);
-  if (!text.empty() && !messages.empty()) text += "; ";
+  if (!text.empty() && count > 0) text += "; ";
   const std::size_t shown = std::min(messages.size(), context.items_max);
   for (std::size_t i = 0; i < shown; ++i)
     text += (i == 0 ? "publish " : ", ") + message_text(messages[i], context);
-  if (shown == messages.size()) return text;
-  return text + ", … " + std::to_string(messages.size() - shown) + " more";
+  if (shown == count) return text;
+  return text + ", … " + std::to_string(count - shown) + " more";
 }
 
 Fields fields_of_publishing(std::string_view transaction,

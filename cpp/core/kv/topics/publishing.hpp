@@ -14,10 +14,10 @@ namespace paxledger::kv {
 [[nodiscard]] Result<void> check_publishing_transaction(std::string_view transaction,
                                                         const std::set<std::string_view>& topics);
 
-// `transaction` may be empty.
+// `transaction` may be empty. `messages` needs only the first `context.items_max` of all `count`.
 [[nodiscard]] std::string text_of_publishing(std::string_view transaction,
                                              const std::vector<Publication>& messages,
-                                             const TextContext& context);
+                                             std::size_t count, const TextContext& context);
 [[nodiscard]] Fields fields_of_publishing(std::string_view transaction,
                                           const std::vector<Publication>& messages);
 

@@ -80,7 +80,8 @@ Result<void> Publish::check() const {
 }
 
 std::string Publish::text(const TextContext& context) const {
-  return text_of_publishing(transaction(), publications_in(list()), context);
+  const std::vector<Publication> messages = publications_in(list());
+  return text_of_publishing(transaction(), messages, messages.size(), context);
 }
 
 Fields Publish::fields() const {
