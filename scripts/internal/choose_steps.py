@@ -19,6 +19,8 @@ SIMULATED = (
     "cpp/base cpp/core cpp/disk cpp/client cpp/network/wire cpp/servers/node/service cpp/sim"
 )
 ALL_CODE = ". :!.ci :!*.md"
+# The tests of the Python package import end-to-end tests, but no others import them.
+OTHER_CODE = f"{ALL_CODE} :!tests/python"
 FOLDERS = {
     "parsers": "tests/fuzz scripts/fuzz cpp/network cpp/etcd/api cpp/servers/etcd/server "
     "cpp/core/kubernetes cpp/operations/importer cpp/operations/backup/files "
@@ -34,8 +36,8 @@ FOLDERS = {
     "planted_quick": f"{SIMULATED} tests/planted scripts/internal/plant.py",
     "python_package": ALL_CODE,
     "python_docs": ". :!.ci",
-    "python_e2e": ALL_CODE,
-    "python_rest": ALL_CODE,
+    "python_e2e": OTHER_CODE,
+    "python_rest": OTHER_CODE,
 }
 DAY_SECONDS = 24 * 60 * 60
 RECORD = Path(".ci/passed")
