@@ -111,7 +111,9 @@ def _await_bulk(bus: Bus, reader: str, first_published: int = 0) -> None:
         due += bus.peers["bulk-pyzmq-push"].record.sent()
         got = {event.frames for event in bus.peers[reader].record.received()}
         missing = [event.frames[0] for event in due if event.frames not in got]
-        assert not missing, f"it lacks {len(missing)} messages, such as {missing[:3]}"
+        assert not bus.peers[reader].has_crashed, "it has ended"
+        entries = [each for each in bus.fronts.report()["entries"] if each["topic"] == "bulk"]
+        assert not missing, f"it lacks {len(missing)} messages, such as {missing[:3]}: {entries}"
         return True
 
     wait_until(f"{reader} gets everything", has_all, PATIENCE_S, interval=0.2)
