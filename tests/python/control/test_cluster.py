@@ -287,7 +287,8 @@ def test_nodes_die_with_a_killed_interpreter(
 @pytest.fixture
 def running(tmp_path: Path) -> Iterator[str]:
     """The file of a cluster that `paxledger up` started."""
-    file = Cluster(nodes=3, directory=tmp_path / "cluster").file
+    holder_of_ports = Cluster(nodes=3, directory=tmp_path / "cluster")
+    file = holder_of_ports.file
     for word in ("up", "down"):
         subprocess.run([find_program("paxledger"), word, "-f", file], check=True, timeout=60)
         if word == "up":
