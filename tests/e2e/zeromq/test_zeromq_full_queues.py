@@ -1,4 +1,4 @@
-"""A reader with a full queue survives the end of the front.
+"""A reader with a full queue survives the end of the front, and costs its machine little.
 
 libzmq aborts if it answers a PING on a connection that was reset while its queue was full. So the
 readers are programs of their own.
@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 import zmq
 
 import paxledger
 from waiting import scaled, wait_until
-from zeromq_front import Bus, numbered
+from zeromq_front import Bus, numbered, receive, send_all
 
 # It takes one message, waits for a line, and then empties its queue slowly enough to fill it again.
 SLOW_READER = """
@@ -57,6 +58,22 @@ def test_a_slow_reader_survives_the_crash_of_the_front(
             reader.kill()
     front.start()
     assert reader.returncode == 0
+
+
+def test_a_stalled_reader_holds_little_of_the_kernels_memory(bus: Bus) -> None:
+    front = bus.front().start()
+    reader = bus.raw(front.address, receive_buffer=65536).handshake(b"SUB")
+    reader.command(b"SUBSCRIBE")
+    reader.command(b"PING", b"\0\0")
+    reader.next_frame()
+    eager = bus.subscribe(front)
+    send_all(bus.connect(zmq.PUSH, front.address), numbered(100, size=100_000))
+    receive(eager, 100)
+
+    sockets = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
+    peer = f"0100007F:{reader.socket.getsockname()[1]:04X}"
+    (queues,) = [columns[4] for columns in sockets if columns[2:4] == [peer, "01"]]
+    assert 0 < int(queues.split(":")[0], 16) < 512 << 10
 
 
 def test_a_slow_stream_needs_no_padding(bus: Bus) -> None:

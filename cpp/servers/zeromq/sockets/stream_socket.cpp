@@ -16,6 +16,9 @@ constexpr auto kSilentAfter = std::chrono::seconds(45);
 constexpr int kProbeAfterSeconds = 20;
 constexpr int kProbeEverySeconds = 5;
 constexpr int kKeepThroughOutageMs = 20 * 24 * 3600 * 1000;  // near the most that the kernel takes
+// The kernel would take 4 MiB for each stalled reader. Hundreds of them would use up the memory
+// that it allows TCP, and so stall every connection of the machine.
+constexpr int kUnsentBytesMax = 128 << 10;
 constexpr int kRetransmitTimeoutMaxOption = 44;  // TCP_RTO_MAX_MS, which older headers lack
 
 // If nothing listens at a local port, the system may choose that very port as the source.
@@ -70,6 +73,7 @@ void reset_at_close(const os::Descriptor& socket) {
 // An ipc socket refuses the options of TCP, which does no harm.
 void tune_connection(const os::Descriptor& socket) {
   set_option(socket, IPPROTO_TCP, TCP_NODELAY, 1);
+  set_option(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, kUnsentBytesMax);
   set_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
   set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, kProbeAfterSeconds);
   set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, kProbeEverySeconds);
