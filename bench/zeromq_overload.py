@@ -16,6 +16,9 @@ from zeromq_servers import PROXY, Relay, front, peak_mib, processor_seconds, pro
 BURST_RATE = 200_000  # messages per second
 LARGE_BYTES = 2_000_000
 LARGE_MESSAGES = 10  # A stalled reader is behind by more than the kernel's buffers hold.
+# Linux may let the buffer of a socket grow to 32 MB. The readers share one machine, and would use
+# up its memory for TCP.
+READER_BUFFER_BYTES = 128 << 10
 IDLE_CORES = 0.05
 IDLE_SECONDS = 0.5
 
@@ -77,7 +80,9 @@ def crowds(folder: Path, options: Options) -> Figures:
         sizes = {"readers": readers, "messages": LARGE_MESSAGES, "bytes": LARGE_BYTES, "queue": 1}
         with (
             front(place) as (relay, _),
-            native_load(overload(relay, "slow-readers", **sizes)) as load,
+            native_load(
+                overload(relay, "slow-readers", buffer=READER_BUFFER_BYTES, **sizes)
+            ) as load,
         ):
             load.step()
             wait_until_idle(relay.server)

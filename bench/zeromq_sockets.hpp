@@ -1,8 +1,8 @@
 // What the ZeroMQ loads share: sockets, probes, and a stream of numbered messages.
 //
 // Senders connect to the address --in, and readers to --out. Their queues have the default sizes,
-// unless --queue gives that of a reader. With --server-key, --public-key and --secret-key, each in
-// Z85, they use CURVE.
+// unless --queue gives that of a reader, and --buffer the bytes that its kernel takes. With
+// --server-key, --public-key and --secret-key, each in Z85, they use CURVE.
 #pragma once
 
 #include <functional>
@@ -28,6 +28,8 @@ inline zmq::socket_t connected(zmq::context_t& context, socket_type type, const 
   socket.set(zmq::sockopt::sndtimeo, patience_ms);
   if (options.has("queue"))
     socket.set(zmq::sockopt::rcvhwm, static_cast<int>(options.number("queue")));
+  if (options.has("buffer"))
+    socket.set(zmq::sockopt::rcvbuf, static_cast<int>(options.number("buffer")));
   if (options.has("server-key")) {
     socket.set(zmq::sockopt::curve_serverkey, options.text("server-key"));
     socket.set(zmq::sockopt::curve_publickey, options.text("public-key"));
