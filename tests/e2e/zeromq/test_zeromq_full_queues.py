@@ -62,11 +62,11 @@ def test_a_slow_reader_survives_the_crash_of_the_front(
 
 def test_a_stalled_reader_holds_little_of_the_kernels_memory(bus: Bus) -> None:
     front = bus.front().start()
+    eager = bus.subscribe(front)
     reader = bus.raw(front.address, receive_buffer=65536).handshake(b"SUB")
     reader.command(b"SUBSCRIBE")
     reader.command(b"PING", b"\0\0")
     reader.next_frame()
-    eager = bus.subscribe(front)
     send_all(bus.connect(zmq.PUSH, front.address), numbered(100, size=100_000))
     receive(eager, 100)
 
