@@ -57,6 +57,7 @@ nav:
           - guide/experiments.md
       - Program:
           - guide/concepts.md
+          - guide/coming-from.md
           - guide/transactions.md
           - guide/coordination.md
           - guide/history.md
