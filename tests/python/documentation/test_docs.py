@@ -197,7 +197,7 @@ def run_program(
         [sys.executable, "-W", "error", str(script)],
         capture_output=True,
         text=True,
-        timeout=scaled(270),  # The guide to experiments computes for over a minute.
+        timeout=scaled(120),
         check=False,
         cwd=folder,
         env={**os.environ, "MPLBACKEND": "Agg"},
