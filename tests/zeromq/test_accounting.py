@@ -139,6 +139,13 @@ def test_a_crash_excuses_older_messages_only_if_the_front_could_not_read_them(se
         assert broken_promises(topic, earlier, crash) == promises
 
 
+def test_a_sub_without_a_name_goes_back_only_to_a_new_front_without_the_nodes():
+    assert broken_promises(read(back_to(19)), STOP, NODES) == set()
+    assert broken_promises(read(back_to(17)), STOP, NODES) == {4}
+    for faults in [STOP], [NODES], [READER_CUT, NODES], [RELOAD, NODES]:
+        assert broken_promises(read(back_to(19)), *faults) == {4}
+
+
 def call(got: list[Frames], stored: list[Frames], runs: int = 1, is_stored: bool = True) -> Topic:
     """Return a topic with one request. With runs, it has a worker, which answers with the run."""
     request = message(20)

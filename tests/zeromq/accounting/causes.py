@@ -1,6 +1,6 @@
 """All reasons for which a message may be missing or doubled, and the findings of an audit.
 
-Each cause is a limit that docs/guide/zeromq.md states. Add none that the guide lacks: a loss
+Each cause is a limit that the manual states. Add none that it lacks: a loss
 without a cause is a bug of the product.
 """
 
@@ -36,6 +36,7 @@ class Cause:
     kinds: tuple[Kind, ...]
     reach: Reach
     spares_what_was_read: bool = False  # The journal keeps that.
+    needs_fault_of_nodes: bool = False  # at the same time
 
 
 STALLS = (Kind.FRONT_PAUSE, Kind.LINK_STALL, Kind.PROGRAM_STALL)
@@ -68,6 +69,13 @@ PRUNED = Cause("missed: the history no longer had it", (Kind.PRUNE,), Reach.STRU
 
 # ---- received twice
 UNCONFIRMED = Cause("doubled: unconfirmed when a connection ended", CONNECTION_ENDS, Reach.OVER)
+# A new front that reaches no majority cannot tell which messages came before a subscription.
+UNKNOWN_START = Cause(
+    "doubled: a SUB without a name came to a new front while the nodes were away",
+    (Kind.FRONT_KILL, Kind.FRONT_STOP),
+    Reach.OVER,
+    needs_fault_of_nodes=True,
+)
 # The front's leases last for 3 s without a renewal.
 LEASE_ENDED = Cause(
     "doubled: a request when the front's lease ended", (Kind.FRONT_PAUSE, Kind.NODES), Reach.OVER
@@ -120,6 +128,8 @@ class Findings:
             for fault in faults:
                 if not _kinds_of(fault, programs) & {*cause.kinds} or struck_by < fault.earliest:
                     continue
+                if cause.needs_fault_of_nodes and not _meets_fault_of_nodes(fault, faults):
+                    continue
                 if oldest < _start_of(cause, fault, faults):
                     continue
                 if (oldest if newest is None else newest) <= _end_of(cause.reach, fault, faults):
@@ -157,6 +167,10 @@ def _kinds_of(fault: Fault, programs: Sequence[Program]) -> set[Kind]:
         each.has_heartbeat and fault.program in ("", each.name) for each in programs
     )
     return {fault.kind, Kind.LINK_CUT} if hangs_up else {fault.kind}
+
+
+def _meets_fault_of_nodes(fault: Fault, faults: list[Fault]) -> bool:
+    return any(each.kind is Kind.NODES and each.since == fault.since for each in faults)
 
 
 def _start_of(cause: Cause, fault: Fault, faults: list[Fault]) -> float:

@@ -74,15 +74,16 @@ class _Subscription:
 
     def _check_return(self, position: int, expected: int, seen_at: float) -> None:
         reader = self._reader
-        is_exact = reader.acknowledges and not self._findings.may_have_reconnected(reader, seen_at)
-        oldest_unconfirmed = self._time_of(position + (0 if is_exact else _held_back(reader)))
-        if not reader.is_named or not self._findings.explain(
-            [causes.UNCONFIRMED],
-            [reader],
-            oldest_unconfirmed + CONFIRM_S,
-            seen_at,
-            struck_by=seen_at,
-            count=expected - position,
+        if reader.is_named:
+            may_have_reconnected = self._findings.may_have_reconnected(reader, seen_at)
+            held_back = (
+                0 if reader.acknowledges and not may_have_reconnected else _held_back(reader)
+            )
+            cause, oldest = causes.UNCONFIRMED, self._time_of(position + held_back) + CONFIRM_S
+        else:
+            cause, oldest = causes.UNKNOWN_START, self._time_of(position)
+        if not self._findings.explain(
+            [cause], [reader], oldest, seen_at, struck_by=seen_at, count=expected - position
         ):
             text = f"went back by {expected - position} to {describe(self._due[position])}"
             self._findings.violate(self._promise, reader.name, f"{text}, at {seen_at:.3f}")
