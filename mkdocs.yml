@@ -70,6 +70,7 @@ nav:
           - guide/testing.md
       - Operate:
           - guide/cluster-file.md
+          - guide/zeromq-operation.md
           - guide/machines.md
           - guide/compose.md
           - guide/kubernetes.md
@@ -85,7 +86,7 @@ nav:
               - python/simulation.md
           - Messages:
               - reference/delivery.md
-              - reference/topics.md
+              - reference/subscribers.md
               - reference/zeromq.md
               - reference/zeromq-readers.md
               - reference/celery.md
@@ -115,6 +116,7 @@ nav:
       - guide/kubernetes-undo.md
       - guide/etcd.md
       - Reference:
+          - reference/mirror-guarantees.md
           - reference/mirror.md
           - reference/kubernetes-undo.md
           - reference/etcd.md
@@ -135,6 +137,7 @@ nav:
           - spec/peer-protocol.md
           - spec/console.md
           - spec/recipes.md
+          - reference/topics.md
           - spec/chain-format.md
           - spec/proof-format.md
           - spec/export-format.md

@@ -1,4 +1,4 @@
-"""A mirror stays within what docs/guarantees.md says that it takes from etcd and its machine."""
+"""A mirror keeps the bounds of docs/reference/mirror-guarantees.md on what it takes."""
 
 import os
 import re

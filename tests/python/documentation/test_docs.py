@@ -27,8 +27,8 @@ PAGES = sorted(
 )
 REFERENCE = ROOT / "docs/reference"
 SPECIFICATIONS = ROOT / "docs/spec"
-# The programs and commands of the guide to the ZeroMQ front need one: see test_zeromq_guide.py.
-RUN_PAGES = [page for page in PAGES if page != ROOT / "docs/guide/zeromq.md"]
+# The programs and commands of the guides to the ZeroMQ front need one: see test_zeromq_guide.py.
+RUN_PAGES = [page for page in PAGES if not page.match("docs/guide/zeromq*.md")]
 
 
 def page_name(page: Path) -> str:
@@ -178,7 +178,7 @@ def program(page: Path) -> str:
 PYTHON_PAGES = [
     page
     for page in RUN_PAGES
-    if page.parent not in (REFERENCE, SPECIFICATIONS) and program(page).strip()
+    if page.parent not in (ROOT, REFERENCE, SPECIFICATIONS) and program(page).strip()
 ]
 PLANTED_BUG = "bug="  # Planted bugs need a build of their own.
 
@@ -208,6 +208,18 @@ def run_program(
 def test_the_python_of_a_page_runs_as_one_program(page: Path, tmp_path: Path) -> None:
     done = run_program(page, tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_each_program_of_the_readme_runs_when_it_is_copied_alone(tmp_path: Path) -> None:
+    programs = blocks(ROOT / "README.md", "python")
+    assert programs
+    for number, text in enumerate(programs):
+        folder = tmp_path / str(number)
+        folder.mkdir()
+        page = tmp_path / "page.md"
+        page.write_text(f"```python\n{text}```\n", encoding="utf-8")
+        done = run_program(page, folder)
+        assert done.returncode == 0, text + done.stdout + done.stderr
 
 
 @pytest.mark.long

@@ -1,4 +1,4 @@
-"""The files, programs and commands of docs/guide/zeromq.md work as it says, on other ports."""
+"""The files, programs and commands of the two guides to ZeroMQ work as they say, on other ports."""
 
 from __future__ import annotations
 
@@ -15,7 +15,8 @@ from cluster import BIN_DIR, ROOT, Cluster
 from cluster_fixtures import MakeCluster
 from waiting import scaled, wait_until
 
-GUIDE = (ROOT / "docs/guide/zeromq.md").read_text(encoding="utf-8")
+PAGES = [ROOT / "docs/guide/zeromq.md", ROOT / "docs/guide/zeromq-operation.md"]
+GUIDE = "".join(page.read_text(encoding="utf-8") for page in PAGES)
 LOOPBACK = r"tcp://127\.0\.0\.1:\d+"
 
 
@@ -72,7 +73,7 @@ class Folder:
             subscribers = self.cluster.json("status")["subscribers"]
             return any(each["name"] == "archive" and each["lag"] == 0 for each in subscribers)
 
-        wait_until("the place of the subscriber is stored", is_stored)
+        wait_until("the position of the subscriber is stored", is_stored)
 
 
 @pytest.fixture
